@@ -5,6 +5,7 @@ from typing import Protocol
 
 from payloads.night.exposures import NightExposure, get_filter
 from payloads.night.models import CalibVerdict
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.names import name_exposure
 
 MAX_FAILURES_SHOWN = 12
@@ -49,7 +50,7 @@ def summarize_calib_exposures(summaries: Iterable[NightExposure]) -> list[CalibV
             key = (summary.image_type, get_filter(summary), outcome_name)
             counts[key] = counts.get(key, 0) + 1
     for (kind, physical_filter, outcome_name), n in counts.items():
-        name = f"{n} exposure{'' if n == 1 else 's'}"
+        name = pluralize(n, "exposure")
         report_rows.append(
             CalibVerdict(
                 subject="exposure", name=name, kind=kind, physical_filter=physical_filter, outcome=outcome_name, n=n
@@ -67,7 +68,7 @@ def summarize_masters(calibs: Iterable[MasterCalib]) -> list[CalibVerdict]:
     return [
         CalibVerdict(
             subject="master",
-            name=f"{len(members)} CCD{'' if len(members) == 1 else 's'}",
+            name=pluralize(len(members), "CCD"),
             kind=kind,
             physical_filter=physical_filter,
             outcome=outcome,

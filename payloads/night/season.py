@@ -40,10 +40,6 @@ class GradedExposure(ReportedExposure):
         """The effective exposure time."""
         return self.effective_fraction and round(self.effective_fraction * self.exposure_time_s, 3)
 
-    def is_of(self, target: str) -> bool:
-        """Return whether it belongs to a target or program, in any spelling."""
-        return is_of_target(self, target)
-
 
 class NightYield(ReportModel):
     """What one night has added."""

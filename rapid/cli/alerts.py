@@ -11,13 +11,13 @@ from rapid.base.text.known_names import suggest_names
 from rapid.base.text.plain_text import one_line
 from rapid.board.dispatch.unavailable_stores import report_unavailable_stores
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, parse_path, read_day
-from rapid.cli.output import print_json, print_result
+from rapid.cli.output import print_json, print_list, print_result
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import DataStores, LiveStores, Stores, open_job_queue, whoami
 from rapid.definitions.camera.store import camera_name
 from rapid.definitions.telemetry import describe_mixed_sensors
 from rapid.errors import BadRequestError, ConfigurationError, RapidError
-from rapid.stores.alerts.models import Silence
+from rapid.stores.alerts.models import Alert, Silence
 from rapid.stores.alerts.silences import SilenceStore
 from rapid.stores.alerts.store import AlertStore, start_of_observing_day
 from rapid.system.settings import RoleSettings, make_settings
@@ -60,19 +60,14 @@ def list_alerts(
         if day_obs
         else store.list_firing(stores.camera.name, now=datetime.now(UTC))
     )
-    if as_json:
-        print_json(alerts)
-        return
-    for alert in alerts:
-        period = f"{alert.begun_at:%m-%d %H:%M} " + (
-            f"to {alert.resolved_at:%H:%M}" if alert.resolved_at else "firing  "
-        )
-        notes = f" (acknowledged by {alert.acknowledged_by})" if alert.acknowledged_by else ""
-        notes += f" (silenced by {alert.silence.by}: {alert.silence.reason})" if alert.silence else ""
-        condition = alert.problem
-        print(f"{alert.id:5}  {period}  {condition.severity:8}  {one_line(condition.text + notes)}")
-    if not alerts:
-        print("no alerts")
+    print_list(alerts, _describe_alert, as_json=as_json, if_empty="no alerts")
+
+
+def _describe_alert(alert: Alert) -> str:
+    period = f"{alert.begun_at:%m-%d %H:%M} " + (f"to {alert.resolved_at:%H:%M}" if alert.resolved_at else "firing  ")
+    notes = f" (acknowledged by {alert.acknowledged_by})" if alert.acknowledged_by else ""
+    notes += f" (silenced by {alert.silence.by}: {alert.silence.reason})" if alert.silence else ""
+    return f"{alert.id:5}  {period}  {alert.problem.severity:8}  {one_line(alert.problem.text + notes)}"
 
 
 @alerts_app.command("acknowledge")
@@ -222,9 +217,8 @@ def try_on_nights(
     from rapid.outside.telemetry.influx import open_telemetry
     from rapid.system.alerts import read_alerts
 
-    settings = make_settings(camera=camera, alerts=rules)
-    all_rules = read_alerts(settings).alerts
-    with Stores(camera, data=data) as stores:
+    with Stores(camera, data=data, alerts=rules) as stores:
+        settings, all_rules = stores.settings, read_alerts(stores.settings).alerts
         trials_by_night = {
             str(night): try_rules(
                 all_rules,
@@ -242,12 +236,7 @@ def try_on_nights(
                 rule, settings, start, start + timedelta(days=1)
             )
     if as_json:
-        print_json(
-            {
-                night: {name: trial.model_dump(mode="json") for name, trial in trials.items()}
-                for night, trials in trials_by_night.items()
-            }
-        )
+        print_json(trials_by_night)
         return
     for night, trials in trials_by_night.items():
         for rule in all_rules:

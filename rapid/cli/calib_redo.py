@@ -8,7 +8,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.board.requests.models import RequestState
 from rapid.cli.exposure_names import resolve_exposure
 from rapid.cli.options import AsJson, Timeout, WaitOption
-from rapid.cli.output import print_json, print_note
+from rapid.cli.output import print_json, print_note, print_result
 from rapid.cli.request import EXIT_NOT_DONE, wait_for_request
 from rapid.cli.stores import LiveStores, whoami
 from rapid.errors import ConfigurationError
@@ -71,16 +71,8 @@ def affected(
         affected_items = store.affected(stores.camera.name, calib=calib_id)
     else:
         affected_items = store.affected(stores.camera.name, exposure=resolve_exposure(exposure, stores))
-    if as_json:
-        print_json(
-            {
-                **affected_items.model_dump(mode="json"),
-                "n_results": affected_items.n_results,
-                "n_exposures": affected_items.n_exposures,
-            }
-        )
-    else:
-        print(_format_affected(affected_items))
+    totals = {"n_results": affected_items.n_results, "n_exposures": affected_items.n_exposures}
+    print_result(affected_items.model_dump(mode="json") | totals, _format_affected(affected_items), as_json=as_json)
 
 
 def exclude(

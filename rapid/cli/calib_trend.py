@@ -43,8 +43,6 @@ def parse_day_or_age(text: str, option: str) -> int:
     try:
         if age_match:
             day = datetime.now(UTC).date() - timedelta(days=int(age_match[1]) * _DAYS_PER_UNIT[age_match[2]])
-        elif re.fullmatch(r"\d{8}", text):
-            day = date(int(text[:4]), int(text[4:6]), int(text[6:]))
         else:
             day = date.fromisoformat(text)
         if day.year < 1990:
@@ -161,17 +159,14 @@ def trend(
         return
     detector_id = parse_detector(camera_definition, detector) if detector else None
     if alarms:
+        from payloads.trend.models import AlarmState
+
         trend_search.run(camera_definition.name)
-        _list_alarms(
-            trend_search,
-            camera_definition,
-            metric,
-            detector_id,
-            first_day,
-            last_day,
-            include_closed=include_closed,
-            as_json=as_json,
-        )
+        found = trend_search.alarms.alarms(
+            camera_definition.name, state=None if include_closed else AlarmState.OPEN, metric=metric or None,
+            detector=detector_id, first_day=first_day, last_day=last_day, limit=10_000,
+        )  # fmt: skip
+        _print_alarms(found, as_json=as_json)
         return
     trend_search.trends.update()
     if as_map:
@@ -238,23 +233,9 @@ def _format_metrics(all_series: "Sequence[SeriesSummary]") -> list[str]:
     return lines
 
 
-def _list_alarms(
-    trend_search: Any,
-    camera: Camera,
-    metric: str,
-    detector: int | None,
-    first_day: int,
-    last_day: int,
-    *,
-    include_closed: bool,
-    as_json: bool,
-) -> None:
+def _print_alarms(alarms: "list[Alarm]", *, as_json: bool) -> None:
     from payloads.trend.models import AlarmState
 
-    alarms = trend_search.alarms.alarms(
-        camera.name, state=None if include_closed else AlarmState.OPEN, metric=metric or None, detector=detector,
-        first_day=first_day, last_day=last_day, limit=10_000,
-    )  # fmt: skip
     print_result(
         [alarm.document() for alarm in alarms], "\n".join(_format_alarms(alarms)) or "no alarm is open", as_json=as_json
     )

@@ -9,19 +9,32 @@ import typer
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.base.text.site_files import read_word_list
+from rapid.board.campaign.records import (
+    find_campaign,
+    find_run_nights,
+    list_campaigns,
+    make_resume_request,
+    read_nights,
+)
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.campaigns import CampaignSelection
 from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.store import record_to_json
 from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.model_options import add_model_options, select_fields
-from rapid.cli.options import AsJson, CameraName, DataFolderOption, Timeout, WaitOption
-from rapid.cli.output import print_json
+from rapid.cli.options import AsJson, CameraName, DataFolderOption, RawsOption, Timeout, WaitOption
+from rapid.cli.output import print_json, print_list, print_result
 from rapid.cli.output_files import ForceOption, write_output
-from rapid.cli.request import EXIT_NOT_DONE, EXIT_TIMEOUT, PayloadConfigOption, parse_payload_config, wait_for_request
+from rapid.cli.request import (
+    EXIT_NOT_DONE,
+    PayloadConfigOption,
+    cancel_and_wait,
+    parse_payload_config,
+    wait_for_request,
+)
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import DataStores, LiveStores, Stores
-from rapid.client import RapidClient, make_spec, wait_for_record
+from rapid.client import RapidClient, make_spec
 from rapid.definitions.exposure.identifier_parsing import parse_exposures
 from rapid.errors import ConfigurationError
 
@@ -38,9 +51,6 @@ RunName = Annotated[str, typer.Argument(help="Name of the campaign, and of the r
 
 
 NightsOption = Annotated[list[str], typer.Option("--night", "-n", help="Night or range FIRST-LAST; may be repeated.")]
-RawsOption = Annotated[
-    str | None, typer.Option("--raws", help="Folder or bucket with the raws, as for `rapid up` [RAPID_RAWS].")
-]
 
 
 @campaign_app.command("start")
@@ -100,8 +110,6 @@ def resume(
 
     Example: rapid campaign resume newpsf --wait
     """
-    from rapid.board.campaign.records import find_campaign, make_resume_request
-
     spec = make_resume_request(find_campaign(RequestArchive(stores.results.engine), stores.camera.name, run))
     _wait_and_print(stores.client, stores.client.submit(spec).ticket, wait=wait, timeout_s=timeout, as_json=as_json)
 
@@ -116,8 +124,6 @@ def status(
 
     Example: rapid campaign status newpsf
     """
-    from rapid.board.campaign.records import find_campaign, list_campaigns
-
     camera_name, archive = stores.camera.name, RequestArchive(stores.results.engine)
     records = [find_campaign(archive, camera_name, run)] if run else list_campaigns(archive, camera_name)
     if any(not record.state.is_final for record in records):
@@ -125,14 +131,9 @@ def status(
         records = [
             record if record.state.is_final else stores.client.find(record.request_id).record() for record in records
         ]
-    if as_json:
-        documents = [record_to_json(record) for record in records]
-        print_json(documents[0] if run else documents)
-        return
-    for record in records:
-        print(_format_details(record) if run else _format_summary(record))
-    if not records:
-        print("no campaigns")
+    documents = [record_to_json(record) for record in records]
+    text = "\n".join(map(_format_details if run else _format_summary, records)) or "no campaigns"
+    print_result(documents[0] if run else documents, text, as_json=as_json)
 
 
 @campaign_app.command("cancel")
@@ -141,18 +142,11 @@ def cancel(stores: LiveStores, run: RunName, timeout: Timeout = 30.0) -> None:
 
     Example: rapid campaign cancel newpsf
     """
-    from rapid.board.campaign.records import find_campaign
-
     record = find_campaign(RequestArchive(stores.results.engine), stores.camera.name, run)
     if record.state.is_final:
         print(f"campaign {run} has ended: {record.state.value}")
         return
-    stores.client.find(record.request_id).cancel()
-    final_record = wait_for_record(stores.client, record.request_id, timeout_s=timeout)
-    if final_record is None:
-        print(f"campaign {run} has not ended yet: no head process has read the cancellation")
-        raise typer.Exit(EXIT_TIMEOUT)
-    print(_format_details(final_record))
+    print(_format_details(cancel_and_wait(stores.client, record.request_id, name=f"campaign {run}", timeout_s=timeout)))
 
 
 def _read_ids(path: Path | None) -> list[str]:
@@ -214,7 +208,6 @@ def report_missing(
     """
     from rapid.board.campaign.listings import open_listing
     from rapid.board.campaign.missing_results import find_missing_results
-    from rapid.board.campaign.records import read_nights
 
     with Stores(camera, data=data, raws=raws) as stores:
         settings, camera_definition, results = stores.settings, stores.camera, stores.results
@@ -224,11 +217,7 @@ def report_missing(
             find_missing_results(day, results=results, camera=camera_definition, listing=raw_listing, run=run)
             for day in read_nights(night, stored_nights)
         ]
-    if as_json:
-        print_json(reports)
-    else:
-        for report in reports:
-            print(_format_missing(report))
+    print_list(reports, _format_missing, as_json=as_json, if_empty="")
     if any(report.n_missing for report in reports):
         raise typer.Exit(EXIT_NOT_DONE)
 
@@ -261,7 +250,6 @@ def compare(
 
     Example: rapid campaign compare prompt newpsf --html newpsf.html
     """
-    from rapid.board.campaign.records import find_run_nights, read_nights
     from replay.checking.compare import Tolerance, Tolerances, load_tolerances
     from replay.checking.compare_runs import compare_runs, compare_verdicts
     from replay.checking.report import render_html, render_text, serialize_report

@@ -4,7 +4,7 @@ A new command needs a line in `COMMANDS`, and its name in `SECTIONS`.
 """
 
 import sys
-from collections.abc import Iterator, MutableMapping
+from collections import UserDict
 from dataclasses import dataclass
 from pkgutil import resolve_name
 from typing import Any
@@ -128,40 +128,18 @@ def add_replay_commands(app: typer.Typer) -> None:
         add_command(app, name)
 
 
-class LazyCommands(MutableMapping[str, Any]):
-    """The commands of `rapid` by name. A command is imported when it is looked up, but not when the names are listed."""
-
-    def __init__(self, extra_commands: MutableMapping[str, Any]) -> None:
-        self._loaded = dict(extra_commands)
-        self._names = list(dict.fromkeys((*COMMANDS, *extra_commands)))
+class LazyCommands(UserDict[str, Any]):
+    """The commands of `rapid` by name. One that is None is imported when it is looked up, but not when names are listed."""
 
     def __getitem__(self, name: str) -> Any:
-        if name not in self._loaded:
+        if self.data[name] is None:
             parent = typer.Typer(rich_markup_mode=None)
             add_command(parent, name)
-            self._loaded[name] = typer.main.get_group(parent).commands[name]
-            if not isinstance(self._loaded[name], FullSummaryGroup):
-                add_former_spellings(self._loaded[name], name)
-            use_plain_placeholders(self._loaded[name])
-        return self._loaded[name]
-
-    def __contains__(self, name: object) -> bool:
-        return name in self._names
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._names)
-
-    def __len__(self) -> int:
-        return len(self._names)
-
-    def __setitem__(self, name: str, command: Any) -> None:
-        self._loaded[name] = command
-        if name not in self._names:
-            self._names.append(name)
-
-    def __delitem__(self, name: str) -> None:
-        self._names.remove(name)
-        self._loaded.pop(name, None)
+            command = self.data[name] = typer.main.get_group(parent).commands[name]
+            if not isinstance(command, FullSummaryGroup):
+                add_former_spellings(command, name)
+            use_plain_placeholders(command)
+        return self.data[name]
 
 
 class RapidGroup(FullSummaryGroup):
@@ -169,7 +147,7 @@ class RapidGroup(FullSummaryGroup):
 
     def __init__(self, *, commands: Any = None, **kwargs: Any) -> None:
         super().__init__(commands={}, **kwargs)
-        self.commands = LazyCommands(commands or {})
+        self.commands = LazyCommands(dict.fromkeys(COMMANDS) | (commands or {}))
 
     def parse_args(self, ctx: Any, args: list[str]) -> list[str]:
         """Parse the command line, in which ``--config`` may also follow the command."""

@@ -5,6 +5,7 @@ Its field ``pattern`` is the CCD selection: an expression that says which CCDs a
 
 import time
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -94,10 +95,8 @@ def _print_state(document: Any, *, as_json: bool) -> None:
         print(f"  {path:{width}}  {_format_value(value)}")
 
 
-def parse_assignments(
-    assignments: list[str], stores: Stores
-) -> tuple[dict[str, Any], dict[str, list[int]], dict[str, list[int]]]:
-    """Parse FIELD=VALUE arguments. Return the values, the exposure ids to add and those to remove, each by dotted path.
+def parse_assignments(assignments: list[str], stores: Stores) -> tuple[dict[str, Any], dict[str, list[int]]]:
+    """Parse FIELD=VALUE arguments. Return the values by dotted path, and the guaranteed ids to add (+) and remove (-).
 
     Raises
     ------
@@ -105,8 +104,7 @@ def parse_assignments(
         Raised for text that is not an assignment.
     """
     values: dict[str, Any] = {}
-    added_ids: dict[str, list[int]] = {}
-    removed_ids: dict[str, list[int]] = {}
+    id_changes: dict[str, list[int]] = {}
     for text in assignments:
         name, separator, value = text.partition("=")
         path = name.strip().rstrip("+-").strip()
@@ -115,8 +113,7 @@ def parse_assignments(
                 text[:64], "is not an assignment: write FIELD=VALUE, for example pattern=ccd_checkerboard"
             )
         if name.strip().endswith(("+", "-")):
-            id_changes = added_ids if name.strip().endswith("+") else removed_ids
-            id_changes[path] = _parse_exposure_ids(path, value, stores)
+            id_changes[name.strip()[-1]] = _parse_exposure_ids(path, value, stores)
         elif path in values:
             raise ConfigurationError(path, "is given twice")
         elif path.startswith(TEXT_FIELDS):
@@ -126,7 +123,7 @@ def parse_assignments(
                 values[path] = parse_yaml(value)
             except yaml.YAMLError as error:
                 raise ConfigurationError(path, f"{value[:64]!r} is not a value") from error
-    return values, added_ids, removed_ids
+    return values, id_changes
 
 
 MAX_GUARANTEED_EXPOSURES = 10_000
@@ -209,8 +206,8 @@ def set_(
     from rapid.board.control.models import ControlState
     from rapid.board.control.rules import as_patch, merge
 
-    values, added_ids, removed_ids = parse_assignments(assignments or [], stores)
-    if file is None and not (values or added_ids or removed_ids):
+    values, id_changes = parse_assignments(assignments or [], stores)
+    if file is None and not (values or id_changes):
         raise typer.BadParameter("nothing to change: give FIELD=VALUE or --file")
     if misreading := find_misreading(ControlState, as_patch(values)):
         raise ConfigurationError(misreading.field, misreading.reason)
@@ -221,7 +218,7 @@ def set_(
         patch[name] = merge(patch[name], value) | value if is_mapping else value
     store = _open_control_store(stores)
     try:
-        document = _apply_change(store, patch, added_ids, removed_ids, reason=reason, if_version=if_version)
+        document = _apply_change(store, patch, id_changes, reason=reason, if_version=if_version)
     except RefusedError as error:
         print_note(error.message)
         raise typer.Exit(EXIT_REFUSED) from error
@@ -229,32 +226,19 @@ def set_(
 
 
 def _apply_change(
-    store: Any,
-    patch: dict[str, Any],
-    added_ids: dict[str, list[int]],
-    removed_ids: dict[str, list[int]],
-    *,
-    reason: str,
-    if_version: int | None,
+    store: Any, patch: dict[str, Any], id_changes: dict[str, list[int]], *, reason: str, if_version: int | None
 ) -> Any:
     from rapid.board.control.store import VersionChangedError
 
-    if not (added_ids or removed_ids):
-        return store.change(patch, by=whoami(), door="cli", reason=reason, expected_version=if_version)
+    change = partial(store.change, by=whoami(), door="cli", reason=reason)
+    if not id_changes:
+        return change(patch, expected_version=if_version)
     for attempt in range(10):
         current_document = store.read()
-        guaranteed_ids = (current_document.state.guaranteed | set(added_ids.get("guaranteed", ()))) - set(
-            removed_ids.get("guaranteed", ())
-        )
+        guaranteed_ids = {*current_document.state.guaranteed, *id_changes.get("+", ())} - {*id_changes.get("-", ())}
         version = current_document.version if if_version is None else if_version
         try:
-            return store.change(
-                {**patch, "guaranteed": sorted(guaranteed_ids)},
-                by=whoami(),
-                door="cli",
-                reason=reason,
-                expected_version=version,
-            )
+            return change({**patch, "guaranteed": sorted(guaranteed_ids)}, expected_version=version)
         except VersionChangedError:
             if if_version is not None or attempt == 9:
                 raise

@@ -4,34 +4,19 @@ import re
 import sys
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
-from enum import StrEnum
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
+from payloads.verdict.grades import Judgement
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.file_lists import FileList
 from rapid.cli.options import parse_path
 from rapid.cli.output import print_note
 
-
-class Grade(StrEnum):
-    """The grades of `payloads.verdict.verdict.Judgement`, repeated here so that ``--help`` need not import it."""
-
-    GOOD = "good"
-    USABLE = "usable"
-    BAD = "bad"
-    CANNOT_TELL = "cannot_tell"
-
-    @property
-    def word(self) -> str:
-        """The grade as it is shown to users."""
-        return self.value.replace("_", " ").capitalize()
-
-
-KEPT_GRADES = frozenset({Grade.GOOD, Grade.USABLE})
+KEPT_GRADES = frozenset({Judgement.GOOD, Judgement.USABLE})
 
 UNTYPED_NOTE = "It has no image type and no stars, so it may be a dark or a flat."
 """Why a Bad exposure is not among the rejects, which a script may delete."""
@@ -71,7 +56,7 @@ def check_options(*formats: bool, link: Path | None, by_target: bool) -> None:
         raise typer.BadParameter("--by-target arranges links, so add --link FOLDER")
 
 
-def choose_grades(texts: Sequence[str] | None, *, keep: bool, rejects: bool) -> frozenset[Grade]:
+def choose_grades(texts: Sequence[str] | None, *, keep: bool, rejects: bool) -> frozenset[Judgement]:
     """Return the grades that the options choose; none if no option is given.
 
     An exposure that cannot be judged is neither kept nor rejected, so that no script deletes it.
@@ -83,12 +68,14 @@ def choose_grades(texts: Sequence[str] | None, *, keep: bool, rejects: bool) -> 
     """
     if keep and rejects:
         raise typer.BadParameter("choose only one of --keep and --rejects")
-    grades = set(KEPT_GRADES if keep else [Grade.BAD] if rejects else [])
+    grades = set(KEPT_GRADES if keep else [Judgement.BAD] if rejects else [])
     for word in (word for text in texts or () for word in text.split(",")):
         try:
-            grades.add(Grade(re.sub(r"[\s-]+", "_", word.strip().lower())))
+            grades.add(Judgement(re.sub(r"[\s-]+", "_", word.strip().lower())))
         except ValueError:
-            raise typer.BadParameter(f"{word[:40]!r} is not one of {', '.join(Grade)}", param_hint="--grade") from None
+            raise typer.BadParameter(
+                f"{word[:40]!r} is not one of {', '.join(Judgement)}", param_hint="--grade"
+            ) from None
     return frozenset(grades)
 
 
@@ -101,13 +88,13 @@ def describe_grades(grades: Iterable[str], noun: str) -> str:
     '3 sky exposures: 2 Good, 1 Bad'
     """
     counts = Counter(grades)
-    by_grade = ", ".join(f"{counts[grade]} {grade.word}" for grade in Grade if counts[grade])
+    by_grade = ", ".join(f"{counts[grade]} {grade.word}" for grade in Judgement if counts[grade])
     return pluralize(counts.total(), noun) + (f": {by_grade}" if by_grade else "")
 
 
-def describe_choice(n_chosen: int, grades: frozenset[Grade]) -> str:
+def describe_choice(n_chosen: int, grades: frozenset[Judgement]) -> str:
     """Return how many exposures were chosen, and by which grades."""
-    return f"{n_chosen} chosen ({' or '.join(grade.word for grade in Grade if grade in grades)})"
+    return f"{n_chosen} chosen ({' or '.join(grade.word for grade in Judgement if grade in grades)})"
 
 
 class ChosenFileList(FileList):
@@ -116,7 +103,7 @@ class ChosenFileList(FileList):
     A terminal shows the reason beside the name. A pipe gets only the names, and the reasons go to standard error.
     """
 
-    def add_exposure(self, files: Sequence[str], grade: Grade, reason: str) -> None:
+    def add_exposure(self, files: Sequence[str], grade: Judgement, reason: str) -> None:
         """Print the files of one exposure."""
         if grade in KEPT_GRADES or not sys.stdout.isatty():
             for file in files:

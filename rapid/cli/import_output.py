@@ -5,6 +5,7 @@ from collections.abc import Mapping, Sequence
 from textwrap import shorten
 from typing import TYPE_CHECKING
 
+from payloads.verdict.grades import Judgement
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 
@@ -14,7 +15,6 @@ if TYPE_CHECKING:
     from rapid.system.importing.account import RowCount
     from rapid.system.importing.report import Agreement, ImportReport, NightOutcome
 
-GRADE_WORDS = {"good": "Good", "usable": "Usable", "bad": "Bad", "cannot_tell": "Cannot tell"}
 MAX_LISTED = 20
 """Maximum number of alerts, and of rejected visits, that are listed. The JSON has all."""
 
@@ -34,7 +34,7 @@ def describe_limit(entry: "Requirement", limit: float) -> str:
 
 def describe_night(night: "NightOutcome") -> str:
     """Return one line about an imported night."""
-    grades = ", ".join(f"{count} {GRADE_WORDS[grade]}" for grade, count in night.grades.items() if count)
+    grades = ", ".join(f"{count} {Judgement(grade).word}" for grade, count in night.grades.items() if count)
     parts = (
         pluralize(night.n_visits, "visit") + (f" ({grades})" if grades else ""),
         f"{night.n_with_action} with an action",
@@ -85,11 +85,11 @@ def _describe_alert(alert: "TrialAlert") -> str:
 
 
 def _print_agreement(agreement: "Agreement") -> None:
-    print(f"\n{'':9}{'Visits':>7}" + "".join(f"{word:>16}" for word in GRADE_WORDS.values()))
+    print(f"\n{'':9}{'Visits':>7}" + "".join(f"{grade.word:>16}" for grade in Judgement))
     later = {"Later": agreement.after_list} if any(agreement.after_list.values()) else {}
     for title, counts in {"Rejected": agreement.rejected, "Kept": agreement.kept, **later}.items():
         total = sum(counts.values())
-        cells = (f"{counts[grade]} ({100 * counts[grade] / max(total, 1):.0f} %)" for grade in GRADE_WORDS)
+        cells = (f"{counts[grade]} ({100 * counts[grade] / max(total, 1):.0f} %)" for grade in Judgement)
         print(f"{title:9}{total:>7}" + "".join(f"{cell:>16}" for cell in cells))
     if later:
         print("Later visits are of nights after the list's last entry. They count as neither rejected nor kept.")

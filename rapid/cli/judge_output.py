@@ -18,7 +18,7 @@ from payloads.night.wording import format_fwhm, format_percent
 from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
-from rapid.cli.file_choice import UNTYPED_NOTE, ChosenFileList, Grade, describe_choice, describe_grades
+from rapid.cli.file_choice import UNTYPED_NOTE, ChosenFileList, describe_choice, describe_grades
 from rapid.cli.file_lists import as_operand
 from rapid.cli.judge_cameras import CameraFiles
 from rapid.cli.judge_nights import grade_judged
@@ -132,7 +132,7 @@ class GradeOutput(ABC):
         The files of the exposures that are printed.
     """
 
-    def __init__(self, *, sky_only: bool | None, grades: frozenset[Grade] | None = None) -> None:
+    def __init__(self, *, sky_only: bool | None, grades: frozenset[Judgement] | None = None) -> None:
         self._sky_only, self._grades, self._n_chosen = sky_only, grades, 0
         self.exposures: list[JudgedExposure] = []
         self.problems: list[FileProblem] = []
@@ -149,7 +149,7 @@ class GradeOutput(ABC):
         if self._sky_only and not judged_exposure.summary.is_sky:
             return
         row = describe_exposure(judged_exposure, has_pixel_scale=has_pixel_scale)
-        is_doubtful = row["grade"] == Grade.BAD and may_be_calibration(judged_exposure.summary)
+        is_doubtful = row["grade"] == Judgement.BAD and may_be_calibration(judged_exposure.summary)
         if is_doubtful:
             row["cause"] = f"{UNTYPED_NOTE} {row['cause']}"
         if self._grades is None or (row["grade"] in self._grades and not is_doubtful):
@@ -157,7 +157,7 @@ class GradeOutput(ABC):
             self.chosen_files += row["files"]
             self._print(row, judged_exposure.verdict)
             sys.stdout.flush()
-        elif row["grade"] == Grade.CANNOT_TELL or is_doubtful:
+        elif row["grade"] == Judgement.CANNOT_TELL or is_doubtful:
             self._leave_out(row)
 
     def add_problem(self, problem: FileProblem) -> None:
@@ -242,7 +242,7 @@ class TableOutput(GradeOutput):
         if verdict is None:
             self._print_line(name, grade, ("", "", ""), row["cause"])
         elif row["image_type"] in {"bias", "dark", "flat"}:
-            if verdict.reason or row["grade"] != Grade.GOOD or not self._hides_good_calibrations:
+            if verdict.reason or row["grade"] != Judgement.GOOD or not self._hides_good_calibrations:
                 self._print_line(name, grade, (f"({row['image_type']})", "", ""), row["cause"], cut=True)
         else:
             fwhm, unit = (row["fwhm_arcsec"], "″") if row["fwhm_arcsec"] else (row["fwhm_px"], "px")
@@ -268,7 +268,12 @@ class RowOutput(GradeOutput):
     """Prints CSV or JSON at the end, because a weight depends on the target's exposures in all nights."""
 
     def __init__(
-        self, cameras: Sequence[CameraFiles], *, as_csv: bool, sky_only: bool | None, grades: frozenset[Grade] | None
+        self,
+        cameras: Sequence[CameraFiles],
+        *,
+        as_csv: bool,
+        sky_only: bool | None,
+        grades: frozenset[Judgement] | None,
     ) -> None:
         super().__init__(sky_only=sky_only, grades=grades)
         self._cameras, self._as_csv = [camera_files.camera for camera_files in cameras], as_csv
@@ -298,7 +303,7 @@ class RowOutput(GradeOutput):
 class FileListOutput(GradeOutput):
     """Prints the exact names of the chosen files, as `rapid night keep` does."""
 
-    def __init__(self, *, null: bool, sky_only: bool | None, grades: frozenset[Grade]) -> None:
+    def __init__(self, *, null: bool, sky_only: bool | None, grades: frozenset[Judgement]) -> None:
         super().__init__(sky_only=sky_only, grades=grades)
         self._file_list = ChosenFileList(null=null)
 
@@ -308,4 +313,6 @@ class FileListOutput(GradeOutput):
         return super().has_errors or not self._file_list.is_complete
 
     def _print(self, row: Row, verdict: Verdict | None) -> None:
-        self._file_list.add_exposure(row["files"], Grade(row["grade"]), summarise_reason(verdict) if verdict else "")
+        self._file_list.add_exposure(
+            row["files"], Judgement(row["grade"]), summarise_reason(verdict) if verdict else ""
+        )

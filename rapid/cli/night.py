@@ -1,6 +1,5 @@
 """`rapid night`: print a night's report, its log or the grades that observers set, or regrade it with other limits."""
 
-import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -21,7 +20,7 @@ from rapid.cli.night_grade import grade
 from rapid.cli.night_keep import keep
 from rapid.cli.night_state import night_state_app
 from rapid.cli.options import AsJson, read_day
-from rapid.cli.output import print_json, print_list
+from rapid.cli.output import print_json, print_list, print_note
 from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import DataStores, Stores
@@ -61,7 +60,7 @@ def report(
     if isinstance(nights, int) and target is None:
         if nights not in (known := [day for day, _ in stores.results.nights(stores.camera.name)]):
             hint = f" (known: {', '.join(map(str, known[:10]))})" if known else ""
-            print(f"rapid: the night of {nights} has no exposures{hint}", file=sys.stderr)
+            print_note(f"the night of {nights} has no exposures{hint}")
             if html is not None and html.exists() and not force:
                 raise RefusedError(f"{html} is not replaced by an empty report, unless you add --force")
         reports = [_report_night(stores, nights)]
@@ -93,7 +92,7 @@ def _report_night(stores: Stores, day_obs: int) -> "NightReport":
     requirements = find_requirements(stores)
     hindsight = HindsightCache(stores.results, stores.camera.name, requirements=requirements).get(day_obs)
     if hindsight.problem:
-        print(f"rapid: the report has the stored verdicts, without hindsight: {hindsight.problem}", file=sys.stderr)
+        print_note(f"the report has the stored verdicts, without hindsight: {hindsight.problem}")
     return night_report(stores.camera, stores.results, day_obs, hindsight=hindsight, requirements=requirements)
 
 

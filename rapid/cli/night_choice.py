@@ -9,6 +9,7 @@ import typer
 
 from rapid.base.text.plurals import pluralize
 from rapid.cli.options import read_day
+from rapid.cli.output import print_note
 from rapid.cli.progress import show_progress
 from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError, NotFoundError
@@ -57,7 +58,7 @@ def choose_night(stores: Stores, day_obs: int | None) -> int:
         return newest
     if (night := find_night_of_date(stores.results, stores.camera.name, day_obs)) is None:
         return day_obs
-    print(f"rapid: the exposures dated {day_obs} belong to the night of {night}", file=sys.stderr)
+    print_note(f"the exposures dated {day_obs} belong to the night of {night}")
     return day_obs if day_obs in nights else night
 
 

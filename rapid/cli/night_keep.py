@@ -1,13 +1,12 @@
 """`rapid night keep`: list or link the raws of some nights by their grade. Raws are never moved or changed."""
 
-import sys
 from functools import cache
 from pathlib import Path
 from typing import Annotated
 
 import typer
 
-from rapid.base.text.plain_text import one_line
+from payloads.verdict.grades import Judgement
 from rapid.base.text.plurals import pluralize
 from rapid.cli.file_choice import (
     KEPT_GRADES,
@@ -15,7 +14,6 @@ from rapid.cli.file_choice import (
     AsCsv,
     ByTargetOption,
     ChosenFileList,
-    Grade,
     GradesOption,
     KeepOption,
     LinkOption,
@@ -30,7 +28,7 @@ from rapid.cli.file_choice import (
 from rapid.cli.file_lists import NullOption
 from rapid.cli.night_choice import NightsArgument, TargetOption, grade_nights, read_nights
 from rapid.cli.options import AsJson, parse_path
-from rapid.cli.output import print_csv, print_json
+from rapid.cli.output import print_csv, print_json, print_note
 from rapid.cli.stores import DataStores
 
 CSV_COLUMNS = (
@@ -70,6 +68,7 @@ def keep(
     Example: rapid night keep all --target M13 --link keepers --by-target
     """
     from payloads.night.season import weigh_exposures
+    from payloads.night.targets import is_of_target
     from rapid.cli.raw_search import open_locator
     from rapid.cli.stack_folders import arrange_for_stacking
 
@@ -80,13 +79,13 @@ def keep(
         exposure
         for of_night in nights.values()
         for exposure in of_night.exposures
-        if (target is None or exposure.is_of(target) if exposure.is_sky else not sky_only)
+        if (target is None or is_of_target(exposure, target) if exposure.is_sky else not sky_only)
     ]
-    graded = [exposure for exposure in exposures if exposure.grade.value in chosen_grades]
+    graded = [exposure for exposure in exposures if exposure.grade in chosen_grades]
     doubtful = [
         exposure
         for exposure in graded
-        if exposure.may_be_calibration and exposure.grade.value == Grade.BAD and not exposure.is_overridden
+        if exposure.may_be_calibration and exposure.grade is Judgement.BAD and not exposure.is_overridden
     ]
     chosen = [exposure for exposure in graded if exposure not in doubtful]
     locator = open_locator(stores, archives or ())
@@ -123,7 +122,7 @@ def keep(
         print_csv(CSV_COLUMNS, (row | {"file": file} for row in renamed for file in row["files"] or [""]))
     else:
         for exposure in chosen:
-            file_list.add_exposure(files[exposure.exposure_id], Grade(exposure.grade.value), exposure.reason)
+            file_list.add_exposure(files[exposure.exposure_id], exposure.grade, exposure.reason)
     regraded = [exposure for exposure in exposures if exposure.is_regraded]
     notes = [
         f"{exposure.name} is {exposure.grade.word} with hindsight, and was {exposure.grade_at_the_time.word} at the time"
@@ -146,9 +145,8 @@ def keep(
     totals = describe_grades(
         (exposure.grade.value for exposure in exposures), "sky exposure" if sky_only else "exposure"
     )
-    sys.stdout.flush()
     for note in (*notes, f"{totals}; {describe_choice(len(chosen), chosen_grades)}"):
-        print(f"rapid: {one_line(note)}", file=sys.stderr)
+        print_note(note)
     is_table_only = (as_json or as_csv) and link is None  # a table has a row for each exposure, found or not
     if (missing_files and not is_table_only) or not file_list.is_complete:
         raise typer.Exit(1)

@@ -88,15 +88,12 @@ def process(
             )
             if write_images is not None:
                 run.result.products.update(_write_images(run, write_images, force=force))
-        except RapidError as error:
-            has_failed = True
-            _print_result({"file": uri, "error": error.to_dict()}, as_json=as_json)
-            continue
         except Exception as error:  # noqa: BLE001 - this raw has failed, but the others are still processed
             has_failed = True
             from rapid.worker.child import describe_error
 
-            _print_result({"file": uri, "error": describe_error(error)}, as_json=as_json)
+            details = error.to_dict() if isinstance(error, RapidError) else describe_error(error)
+            _print_result({"file": uri, "error": details}, as_json=as_json)
             continue
         _print_result(
             {"file": split_stand_in_uri(uri)[0], **run.result.model_dump(mode="json")}, as_json=as_json, verbose=verbose

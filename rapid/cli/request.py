@@ -155,13 +155,8 @@ def list_requests(
     """
     records = stores.client.recent(limit, refused=refused)
     records = [record for record in records if state in {None, record.state.value}]
-    if as_json:
-        print_json([record.model_dump(mode="json", exclude={"answer"}) for record in records])
-        return
-    for record in records:
-        print(_format_summary(record))
-    if not records:
-        print("no requests" if not refused else "no refused requests")
+    text = "\n".join(map(_format_summary, records)) or ("no refused requests" if refused else "no requests")
+    print_result([record.model_dump(mode="json", exclude={"answer"}) for record in records], text, as_json=as_json)
 
 
 @request_app.command("show")
@@ -185,12 +180,7 @@ def cancel(
     Example: rapid request cancel 1763719222123-0
     """
     stores.client.find(request_id).record()  # raises an error if the request does not exist
-    stores.client.find(request_id).cancel()
-    record = wait_for_record(stores.client, request_id, timeout_s=timeout)
-    if record is None:
-        print(f"{request_id} has not ended yet: no head process has read the cancellation")
-        raise typer.Exit(EXIT_TIMEOUT)
-    print(_format_summary(record))
+    print(_format_summary(cancel_and_wait(stores.client, request_id, name=request_id, timeout_s=timeout)))
 
 
 @request_app.command("schema")
@@ -242,6 +232,15 @@ def wait_for_request(
     record = wait_for_record(client, ticket, timeout_s=timeout_s)
     if record is None:
         print_note(explain_timeout(client.find(ticket).record(), timeout_s))
+        raise typer.Exit(EXIT_TIMEOUT)
+    return record
+
+
+def cancel_and_wait(client: RapidClient, request_id: str, *, name: str, timeout_s: float) -> RequestRecord:
+    """Cancel a request, and return its final record. Exit with `EXIT_TIMEOUT` if it has not ended in time."""
+    client.find(request_id).cancel()
+    if (record := wait_for_record(client, request_id, timeout_s=timeout_s)) is None:
+        print(f"{name} has not ended yet: no head process has read the cancellation")
         raise typer.Exit(EXIT_TIMEOUT)
     return record
 

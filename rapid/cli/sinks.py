@@ -1,20 +1,19 @@
 """`rapid sinks`: show and retry deliveries of results to other systems ("sinks"), and export an exposure's metrics."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
 from datetime import UTC, datetime, timedelta
 from typing import Annotated, Any
 
 import typer
 
 from rapid.base.text.plain_text import one_line
-from rapid.board.publishing.status import PublishStatus
+from rapid.board.publishing.status import DestinationStatus, PublishStatus
 from rapid.board.publishing.store import get_status
 from rapid.cli.exposure_names import resolve_exposure
 from rapid.cli.options import AsJson, DataFolderOption
 from rapid.cli.output import print_list, print_note, print_result
 from rapid.cli.publish_status import list_publish_notes
-from rapid.cli.shared_options import CommandGroup
+from rapid.cli.shared_options import CommandGroup, OpenedBy
 from rapid.cli.sinks_compare import compare
 from rapid.cli.stores import DataStores, Stores
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
@@ -29,39 +28,37 @@ RUBINTV = "rubintv"
 """The only sink that the results store does not track, because other programs may change its bucket."""
 
 
-def _read_rubintv_status(data: Any) -> PublishStatus | None:
-    """Return the publish role's status, reduced to RubinTV; None if no running role reports on RubinTV."""
-    with Stores(None, data=data) as stores:
-        settings = stores.settings
-        if "redis_url" not in settings.model_fields_set and not settings.publish_rubintv:
-            return None  # the command is only used on a data folder
-        try:
-            role_status = stores.job_queue.execute(get_status)
-        except StoreError as error:
-            print_note(f"the state of {RUBINTV} is unknown: {error.message}")
-            return None
-    destinations = [entry for entry in role_status.destinations if entry.name == RUBINTV] if role_status else []
-    if role_status is None or not destinations:
-        if settings.publish_rubintv:
-            print_note(f"the state of {RUBINTV} is unknown: no publish role reports on it")
+def _open_stores(data: DataFolderOption = None) -> Stores:
+    return Stores(None, data=data)
+
+
+SinkStores = Annotated[Stores, OpenedBy(_open_stores)]
+"""The first parameter of a command that covers all cameras of a data folder."""
+
+
+def _read_role_status(stores: Stores) -> PublishStatus | None:
+    """Return the status of the publish role, which alone knows RubinTV's bucket. Print a note if that remains unknown."""
+    settings = stores.settings
+    if "redis_url" not in settings.model_fields_set and not settings.publish_rubintv:
+        return None  # the command is only used on a data folder
+    try:
+        role_status = stores.job_queue.execute(get_status)
+    except StoreError as error:
+        print_note(f"the state of {RUBINTV} is unknown: {error.message}")
         return None
-    return role_status.model_copy(update={"destinations": destinations})
+    if settings.publish_rubintv and not _find_bucket(role_status):
+        print_note(f"the state of {RUBINTV} is unknown: no publish role reports on it")
+    return role_status
 
 
-def _list_role_notes(data: Any) -> list[str]:
-    """Return the errors and notes of a running publish role, on sinks and alert receivers alike."""
-    with Stores(None, data=data) as stores, suppress(StoreError):  # the rows have said that the state is unknown
-        is_known = "redis_url" in stores.settings.model_fields_set or stores.settings.publish_rubintv
-        if is_known and (role_status := stores.job_queue.execute(get_status)):
-            return list_publish_notes(role_status)
-    return []
+def _find_bucket(role_status: PublishStatus | None) -> DestinationStatus | None:
+    return next((entry for entry in role_status.destinations if entry.name == RUBINTV), None) if role_status else None
 
 
-def _list_rubintv_totals(data: Any) -> Iterator[dict[str, Any]]:
+def _list_rubintv_totals(role_status: PublishStatus | None) -> Iterator[dict[str, Any]]:
     """Yield RubinTV's row of `status`, if its state is known."""
-    if (role_status := _read_rubintv_status(data)) is None:
+    if role_status is None or (bucket := _find_bucket(role_status)) is None:
         return
-    (bucket,) = role_status.destinations
     oldest = datetime.fromtimestamp(role_status.at_ms / 1000, UTC) - timedelta(seconds=bucket.oldest_s)
     yield {
         "sink": RUBINTV,
@@ -73,11 +70,11 @@ def _list_rubintv_totals(data: Any) -> Iterator[dict[str, Any]]:
     }
 
 
-def _list_rubintv_failures(data: Any, *, limit: int) -> Iterator[dict[str, Any]]:
+def _list_rubintv_failures(role_status: PublishStatus | None, *, limit: int) -> Iterator[dict[str, Any]]:
     """Yield RubinTV's rows of `list_failed`, newest first."""
-    if (role_status := _read_rubintv_status(data)) is None:
+    if (bucket := _find_bucket(role_status)) is None:
         return
-    for message in sorted(role_status.destinations[0].dead, key=lambda message: message.at, reverse=True)[:limit]:
+    for message in sorted(bucket.dead, key=lambda message: message.at, reverse=True)[:limit]:
         died_at = message.at.isoformat(timespec="seconds")
         yield {
             "sink": RUBINTV,
@@ -89,39 +86,35 @@ def _list_rubintv_failures(data: Any, *, limit: int) -> Iterator[dict[str, Any]]
         }
 
 
-@contextmanager
-def _open_deliveries(data: Any, sink: str = "") -> Iterator[tuple[DeliveryLedger, list[tuple[str, tuple[str, str]]]]]:
+def _list_destinations(deliveries: DeliveryLedger, sink: str = "") -> list[tuple[str, tuple[str, str]]]:
     """Open the record of deliveries. Yield it with a (sink name, (destination, camera)) pair for each selected sink.
 
     The sink name, such as ``influx``, is the first word of the destination.
     """
-    with Stores(None, data=data) as stores:
-        deliveries = DeliveryLedger(stores.results.engine)
-        destinations = [
-            (destination[0].partition(" ")[0], destination) for destination in deliveries.list_destinations()
-        ]
-        selected = [(name, destination) for name, destination in destinations if sink in {"", name}]
-        if sink not in {"", RUBINTV} and not selected:
-            names = ", ".join(sorted({name for name, _ in destinations})) or "none"
-            raise ConfigurationError("sink", f"nothing was sent to {sink[:60]!r} (known: {names})")
-        yield deliveries, selected
+    destinations = [(destination[0].partition(" ")[0], destination) for destination in deliveries.list_destinations()]
+    selected = [(name, destination) for name, destination in destinations if sink in {"", name}]
+    if sink not in {"", RUBINTV} and not selected:
+        names = ", ".join(sorted({name for name, _ in destinations})) or "none"
+        raise ConfigurationError("sink", f"nothing was sent to {sink[:60]!r} (known: {names})")
+    return selected
 
 
 @sinks_app.command("status")
-def status(data: DataFolderOption = None, as_json: AsJson = False) -> None:
+def status(stores: SinkStores, as_json: AsJson = False) -> None:
     """Show how many results wait for each system, and the last errors of destinations and alert receivers.
 
     Example: rapid sinks status --json
     """
-    with _open_deliveries(data) as (deliveries, destinations):
-        rows = []
-        for name, destination in destinations:
-            n_waiting, oldest = deliveries.waiting(*destination)
-            since = oldest.isoformat(timespec="seconds") if oldest else None
-            n_failed = len(deliveries.list_rejected(*destination))
-            row = {"sink": name, "camera": destination[1], "n_waiting": n_waiting, "oldest": since, "n_dead": n_failed}
-            rows.append(row)
-    rows += _list_rubintv_totals(data)
+    deliveries, rows = DeliveryLedger(stores.results.engine), []
+    for name, destination in _list_destinations(deliveries):
+        n_waiting, oldest = deliveries.waiting(*destination)
+        since = oldest.isoformat(timespec="seconds") if oldest else None
+        n_failed = len(deliveries.list_rejected(*destination))
+        rows.append(
+            {"sink": name, "camera": destination[1], "n_waiting": n_waiting, "oldest": since, "n_dead": n_failed}
+        )
+    role_status = _read_role_status(stores)
+    rows += _list_rubintv_totals(role_status)
 
     def format_row(row: dict[str, Any]) -> str:
         since = f" since {row['oldest']}" if row["oldest"] else ""
@@ -134,7 +127,7 @@ def status(data: DataFolderOption = None, as_json: AsJson = False) -> None:
         as_json=as_json,
         if_empty=f"no deliveries are recorded; those to {RUBINTV} are shown only while the publish role runs",
     )
-    if not as_json and (notes := _list_role_notes(data)):
+    if not as_json and role_status and (notes := list_publish_notes(role_status)):
         print("", *notes, sep="\n")
 
 
@@ -153,31 +146,31 @@ def _describe_contents(stores: Stores, camera: str, undelivered: DueSummary) -> 
 
 @sinks_app.command("failed")
 def list_failed(
+    stores: SinkStores,
     sink: Annotated[
         str, typer.Argument(help="Sink: rubintv, consdb, influx, sasquatch or butler; all by default.")
     ] = "",
     limit: Annotated[int, typer.Option(min=1, max=1000, help="Maximum number of rows for each sink.")] = 50,
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """List results that another system refused, newest first.
 
     Example: rapid sinks failed influx
     """
-    with _open_deliveries(data, sink) as (deliveries, destinations), Stores(None, data=data) as stores:
-        rows = [
-            {
-                "sink": name,
-                "what": failure.due.name,
-                "died_at": failure.at.isoformat(timespec="seconds"),
-                "why": failure.error,
-                **(_describe_contents(stores, destination[1], failure.due) if as_json else {}),
-            }
-            for name, destination in destinations
-            for failure in deliveries.list_rejected(*destination, limit=limit)
-        ]
+    deliveries = DeliveryLedger(stores.results.engine)
+    rows = [
+        {
+            "sink": name,
+            "what": failure.due.name,
+            "died_at": failure.at.isoformat(timespec="seconds"),
+            "why": failure.error,
+            **(_describe_contents(stores, destination[1], failure.due) if as_json else {}),
+        }
+        for name, destination in _list_destinations(deliveries, sink)
+        for failure in deliveries.list_rejected(*destination, limit=limit)
+    ]
     if sink in {"", RUBINTV}:
-        rows += _list_rubintv_failures(data, limit=limit)
+        rows += _list_rubintv_failures(_read_role_status(stores), limit=limit)
 
     def format_row(row: dict[str, Any]) -> str:
         return f"{row['died_at']}  {row['sink']:10} {one_line(row['what'])}: {one_line(row['why'])}"
@@ -187,8 +180,8 @@ def list_failed(
 
 @sinks_app.command("retry")
 def retry(
+    stores: SinkStores,
     sink: Annotated[str, typer.Argument(help="Sink: consdb, influx, sasquatch or butler.")],
-    data: DataFolderOption = None,
     as_json: AsJson = False,
 ) -> None:
     """Retry the failed deliveries to a sink. The publish role sends them within 10 s.
@@ -199,8 +192,8 @@ def retry(
         raise ConfigurationError(
             "sink", f"{RUBINTV} is compared with its bucket instead: run rapid publish --night DAY"
         )
-    with _open_deliveries(data, sink) as (deliveries, destinations):
-        n_retried = sum(deliveries.retry_rejected(*destination) for _, destination in destinations)
+    deliveries = DeliveryLedger(stores.results.engine)
+    n_retried = sum(deliveries.retry_rejected(*destination) for _, destination in _list_destinations(deliveries, sink))
     print_result({"sink": sink, "n_revived": n_retried}, f"queued again: {n_retried}", as_json=as_json)
 
 

@@ -9,13 +9,12 @@ import weakref
 from datetime import UTC, datetime
 from functools import cached_property
 from pathlib import Path
-from types import TracebackType
 from typing import TYPE_CHECKING, Annotated, Any, Self
 
 from rapid.cli.options import CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.output import print_note
 from rapid.cli.shared_options import OpenedBy
-from rapid.errors import RapidError
+from rapid.errors import RapidError, StoreError
 
 if TYPE_CHECKING:
     from rapid.board.dispatch.board import JobQueue
@@ -90,7 +89,6 @@ class Stores:
         ``kind`` is the value of an `EventKind`, and ``what`` names the action, such as "excluded".
         """
         from rapid.board.dispatch.models import EventKind
-        from rapid.errors import StoreError
 
         if self.is_stopped:
             return
@@ -105,9 +103,7 @@ class Stores:
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(
-        self, error_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
-    ) -> None:
+    def __exit__(self, *_: object) -> None:
         for name in ("results", "job_queue", "client"):
             if name in vars(self):
                 vars(self)[name].close()

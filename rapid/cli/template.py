@@ -183,16 +183,7 @@ def list_templates(
     store: TemplateStore = TemplateStore(_require_folder(make_settings(templates=templates)))
     records = store.records(band=band)
     if as_json:
-        print_json(
-            [
-                {
-                    **_serialize_tile(record),
-                    "path": str(record.path),
-                    "exposures": list(record.exposures),
-                }
-                for record in records
-            ]
-        )
+        print_json([_serialize_tile(record) for record in records])
         return
     print(
         f"{pluralize(len(records), 'template')}, pixels of {store.metadata.scale_arcsec} arcsec, in {store.directory}"

@@ -3,9 +3,8 @@
 import asyncio
 import contextlib
 import socket
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from functools import partial
 from pathlib import Path
 
 import structlog
@@ -33,11 +32,11 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identifier_fields import using_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.display.api.alerts import alert_routes
+from rapid.display.api.baselines import baseline_routes
 from rapid.display.api.calibrations.exclusions import calib_build_exclusion_routes
 from rapid.display.api.calibrations.masters import calib_routes
 from rapid.display.api.calibrations.routes import calibration_routes
 from rapid.display.api.cameras import camera_routes
-from rapid.display.api.campaigns.compare import RunComparer
 from rapid.display.api.campaigns.routes import CampaignService, campaign_routes
 from rapid.display.api.cluster.routes import cluster_routes
 from rapid.display.api.control import control_routes
@@ -73,20 +72,17 @@ from rapid.display.live.idle_grading import grade_when_idle
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import renew_hindsight
 from rapid.display.metrics import metrics_routes
-from rapid.display.pages.baselines import baseline_routes
 from rapid.display.pages.handover import handover_routes
 from rapid.display.pages.report import report_routes
-from rapid.display.pages.routes import alert_page_routes, monitoring_page_routes, page_routes
+from rapid.display.pages.routes import monitoring_page_routes, page_routes
 from rapid.display.pages.url_parameters import make_url_validator
 from rapid.display.path_prefix import PathPrefix
 from rapid.display.settings import DisplaySettings
-from rapid.display.site import CameraRouter, ServedCamera, make_other_camera_settings
+from rapid.display.site import CameraRouter, make_other_camera_settings
+from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
 from rapid.reports.keepers import GradedNights
-from rapid.stores.exclusions.store import ExclusionStore
-from rapid.stores.nightlog.store import NightLog
 from rapid.stores.products.store import open_products
-from rapid.stores.results.orders.store import ClusterOrderStore
 from rapid.stores.results.store import ResultsStore, open_results
 
 log = structlog.get_logger()
@@ -160,17 +156,14 @@ class DetectorNameContext:
 
 
 def create_app(
-    settings: DisplaySettings,
-    *,
-    served_cameras: list[ServedCamera] | None = None,
-    image_cache: ImageCache | None = None,
+    settings: DisplaySettings, *, readers: list[EventReader] | None = None, image_cache: ImageCache | None = None
 ) -> FastAPI:
     """Return the display as an ASGI application.
 
     Parameters
     ----------
-    served_cameras
-        The cameras of a multi-camera display, to which this camera is added. None for a standalone display.
+    readers
+        Those of the cameras of a multi-camera display, to which this camera is added. None for a standalone display.
     image_cache
         The image cache of a multi-camera display, whose memory and disk limits apply to all cameras together.
 
@@ -183,15 +176,7 @@ def create_app(
     StoreError
         Raised if the results store is unavailable. If Redis is unavailable, the display starts and reports that.
     """
-    access = Access(
-        AccessSettings(
-            token=settings.token,
-            proxy_header=settings.proxy_header,
-            proxy_scope=settings.proxy_scope,
-            trusted_proxies=settings.trusted_proxies,
-            hosts=settings.hosts,
-        )
-    )
+    access = Access(from_attributes(AccessSettings, settings))
     camera = load_camera(settings.camera)
     results = open_results(settings.results_url, with_imported=True)
     products = open_products(settings.products_url)
@@ -199,33 +184,29 @@ def create_app(
     broadcaster = EventBroadcaster(
         history_length=settings.history, max_queued_events=settings.viewer_queue, max_browsers=max_client_connections()
     )
-    reader = EventReader(settings, camera, job_queue, results, broadcaster)
+    reader = EventReader(settings, camera, job_queue, results, products, broadcaster)
     request_queue, waiters = AsyncRequestQueue(job_queue.connection, camera.name), WaitingClients()
-    follower = EventFollower(settings, reader, results, waiters.wake)
-    archive = NightArchive(settings, camera, reader, results, products)
+    follower = EventFollower(reader, waiters.wake)
+    archive = NightArchive(reader)
     image_cache = image_cache or ImageCache(
         max_images=settings.max_cached_images, max_mb=settings.images_mb, timeout_s=settings.image_timeout_s
     )
     raw_listing = _open_raw_listing(settings, camera, results)
-    input_finder = DetectorInputFinder(archive, reader=reader, results=results, listing=raw_listing, run=settings.run)
-    image_service = ImageService(
-        settings, archive, reader=reader, input_finder=input_finder, products=products, image_cache=image_cache
-    )
-    prefetcher = ImagePrefetcher(image_service, reader, broadcaster)
+    image_service = ImageService(archive, DetectorInputFinder(archive, raw_listing), image_cache)
+    prefetcher = ImagePrefetcher(image_service)
     graded = GradedNights(results, products, camera, run=settings.run, requirements=settings.requirements)
 
-    served_cameras = [] if served_cameras is None else served_cameras
-    served_cameras.append(ServedCamera(settings, reader, results, products))
+    readers = [] if readers is None else readers
+    readers.append(reader)
     other_camera_apps = {
-        other_settings.camera: create_app(other_settings, served_cameras=served_cameras, image_cache=image_cache)
+        other_settings.camera: create_app(other_settings, readers=readers, image_cache=image_cache)
         for other_settings in make_other_camera_settings(settings)
     }
 
     @contextlib.asynccontextmanager
     async def lifespan(_: FastAPI) -> AsyncIterator[None]:
-        role_polling = poll_available_roles(reader, ClusterOrderStore(results.engine), every_s=settings.heartbeat_s / 2)
         grading = renew_hindsight(reader), grade_when_idle(reader, graded)
-        loops = (follower.run(), role_polling, reader.backend_monitor.run(), prefetcher.run(), *grading)
+        loops = (follower.run(), poll_available_roles(reader), reader.backend_monitor.run(), prefetcher.run(), *grading)
         background_tasks = [asyncio.create_task(loop) for loop in loops]
         for task in background_tasks:
             task.add_done_callback(_log_task_failure)
@@ -250,15 +231,7 @@ def create_app(
         redoc_url=None,
         dependencies=[Depends(access.check_host), Depends(check_parameters)],
     )
-    app.state.broadcaster = broadcaster
-    app.state.broadcasters = [
-        broadcaster,
-        *(
-            other_broadcaster
-            for other_app in other_camera_apps.values()
-            for other_broadcaster in other_app.state.broadcasters
-        ),
-    ]
+    app.state.access, app.state.readers = access, readers
     app.add_middleware(BodySizeLimit)
     app.add_middleware(BodySizeLimit, max_bytes=MAX_ANONYMOUS_BODY_BYTES, applies=is_anonymous_request)
     app.add_middleware(GZipMiddleware, minimum_size=1024, compresslevel=5)
@@ -272,70 +245,40 @@ def create_app(
         app.add_middleware(PathPrefix, prefix=settings.base_path)
     # Routes are tried in order, and most requests of a page are for its scripts.
     app.mount("/static", SmallFiles(directory=STATIC_FOLDER), name="static")
-    nightlog = NightLog(results.engine)
-    app.include_router(api_routes(settings, archive, reader, broadcaster, results))
-    app.include_router(processing_routes(archive, reader, broadcaster, results, products))
+    control_store = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
+    known_exposures = ExposureLookup(camera, results, lambda: raw_listing)
+    app.include_router(api_routes(archive))
+    app.include_router(processing_routes(archive))
     app.include_router(image_routes(image_service))
     app.include_router(viewer_routes(image_service, prefetcher))
     app.include_router(detector_routes(image_service))
-    app.include_router(evidence_routes(image_service, reader, results))
-    app.include_router(position_routes(access, image_service, reader))
+    app.include_router(evidence_routes(image_service))
+    app.include_router(position_routes(image_service))
     app.include_router(products_routes(products))
-    app.include_router(camera_routes(served_cameras))
-    app.include_router(page_routes(settings, archive))
-    app.include_router(metrics_routes(reader, broadcaster))
+    app.include_router(camera_routes(readers))
+    app.include_router(page_routes(archive))
+    app.include_router(metrics_routes(reader))
     app.include_router(access.routes())
-    control_store = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
-    app.include_router(control_routes(control_store, access))
-
-    async def read_saved_ccd_selections() -> Mapping[str, str]:
-        """Return the CCD selections ("patterns") that users have saved, by name."""
-        return (await control_store.read()).state.patterns
-
-    app.include_router(
-        request_routes(
-            request_queue,
-            camera,
-            default_pipeline_registry(),
-            access,
-            get_saved_patterns=read_saved_ccd_selections,
-            waiters=waiters,
-            archive=RequestArchive(results.engine),
-        )
-    )
-    known_exposures = ExposureLookup(camera, results, lambda: raw_listing)
-    campaigns = CampaignService(
-        reader,
-        results,
-        request_queue,
-        default_pipeline_registry(),
-        control_store,
-        raw_listing=raw_listing,
-        comparer=RunComparer(camera.name, settings.results_url, timeout_s=settings.compare_timeout_s),
-    )
-    app.include_router(campaign_routes(campaigns, access))
-    app.include_router(uws_routes(request_queue, camera.name, access, waiters=waiters))
+    app.include_router(control_routes(control_store))
+    app.include_router(request_routes(request_queue, control_store, waiters, RequestArchive(results.engine)))
+    app.include_router(campaign_routes(CampaignService(reader, request_queue, control_store, raw_listing)))
+    app.include_router(uws_routes(request_queue, camera.name, access, waiters))
     app.include_router(detector_selection_routes(camera))
-    app.include_router(focus_routes(reader, results, products, settings.run))
-    app.include_router(
-        alert_routes(access, results, reader, products, make_page_routes=partial(alert_page_routes, settings, archive))
-    )
-    app.include_router(log_routes(access, nightlog, reader, known_exposures, archive.judgement))
-    app.include_router(review_routes(settings, archive, reader, results, access))
-    app.include_router(calibration_routes(archive, reader, results, settings.run))
-    app.include_router(
-        report_routes(reader, results, products, run=settings.run, requirements=settings.requirements),
-        dependencies=[Depends(make_url_validator(archive))],
-    )
+    app.include_router(focus_routes(reader))
+    app.include_router(alert_routes(reader))
+    app.include_router(log_routes(archive, known_exposures))
+    app.include_router(review_routes(archive))
+    app.include_router(calibration_routes(archive))
+    app.include_router(report_routes(reader), dependencies=[Depends(make_url_validator(archive))])
     app.include_router(target_routes(reader, graded))
-    app.include_router(handover_routes(settings, archive, reader, results, control_store))
-    app.include_router(baseline_routes(settings, archive, reader, results.engine, access))
-    app.include_router(cluster_routes(access, ClusterOrderStore(results.engine), reader, broadcaster))
-    app.include_router(monitoring_page_routes(settings, archive))
-    app.include_router(exclusion_routes(access, ExclusionStore(results.engine), reader))
-    app.include_router(calib_routes(access, results, reader, run=settings.run, thresholds=settings.thresholds))
-    app.include_router(calib_build_exclusion_routes(access, results.engine, reader, known_exposures))
-    app.include_router(trend_routes(access, results.engine, reader))
+    app.include_router(handover_routes(archive, control_store))
+    app.include_router(baseline_routes(reader))
+    app.include_router(cluster_routes(reader))
+    app.include_router(monitoring_page_routes(archive))
+    app.include_router(exclusion_routes(reader))
+    app.include_router(calib_routes(reader))
+    app.include_router(calib_build_exclusion_routes(reader, known_exposures))
+    app.include_router(trend_routes(reader))
     add_error_handlers(app, settings)
     document_errors(app)
     return app
@@ -382,8 +325,8 @@ async def serve(settings: DisplaySettings, *, host: str, port: int, ready: Calla
         bound_port = listener.getsockname()[1]
 
         def close_streams() -> None:
-            for broadcaster in app.state.broadcasters:
-                broadcaster.close()
+            for reader in app.state.readers:
+                reader.broadcaster.close()
 
         server = HttpServer(
             app,

@@ -22,8 +22,10 @@ from payloads.verdict.verdict import (
     NotMeasured,
     UnmeasuredCode,
     Verdict,
+    capitalise,
     describe_unchecked,
 )
+from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.documents import FrozenModel
@@ -182,7 +184,7 @@ def describe_missing_detectors(
     sentences = []
     if names_not_read_out:
         sentences.append(
-            f"{_count_ccds(len(names_not_read_out))} {'was' if len(names_not_read_out) == 1 else 'were'} not read out: {join_names(names_not_read_out)}."
+            f"{pluralize(len(names_not_read_out), 'CCD')} {'was' if len(names_not_read_out) == 1 else 'were'} not read out: {join_names(names_not_read_out)}."
         )
     detectors_by_phrase: dict[tuple[str, str], list[tuple[str, str | None]]] = defaultdict(list)
     for name, state, reason in missing_detectors:
@@ -194,13 +196,9 @@ def describe_missing_detectors(
         suffix = f" ({reason})" if len(reasons) == 1 and (reason := reasons.pop()) else ""
         names = join_names([name for name, _ in detectors])
         sentences.append(
-            f"{_count_ccds(len(detectors))} {singular if len(detectors) == 1 else plural}: {names}{suffix}."
+            f"{pluralize(len(detectors), 'CCD')} {singular if len(detectors) == 1 else plural}: {names}{suffix}."
         )
     return sentences
-
-
-def _count_ccds(n: int) -> str:
-    return f"{n} CCD{'' if n == 1 else 's'}"
 
 
 def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Sequence[str] = ()) -> Headline:
@@ -220,16 +218,12 @@ def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Seque
         word=verdict.word,
         grade=verdict.grade_word,
         qualifier=verdict.qualifier,
-        reason=_capitalize(verdict.reason),
+        reason=capitalise(verdict.reason),
         advice=verdict.advice,
         cause=verdict.main_cause,
         since=verdict.since,
         missing=list(missing_detector_notes),
-        missed=[
-            _describe_missed_requirement(check)
-            for check in verdict.checks
-            if check.judgement in {Judgement.USABLE, Judgement.BAD}
-        ],
+        missed=[_describe_missed_requirement(check) for check in verdict.checks if check.judgement.is_miss],
         unchecked=_describe_missing_checks(verdict),
         is_plain=verdict.is_plain and not missing_detector_notes,
         also=[
@@ -360,7 +354,9 @@ def make_progress_headline(
     """
     problem_and_advice = available_roles.problem_and_advice if available_roles is not None else None
     # After processing has ended, or with a provisional verdict, a banner shows the problem instead.
-    if problem_and_advice is not None and not has_ended and provisional_verdict is None:
+    if has_ended:
+        problem_and_advice = None if n_finished else ("No CCD produced a result.", "")
+    if problem_and_advice is not None and (has_ended or provisional_verdict is None):
         reason, advice = problem_and_advice
         return Headline(
             mark=HeadlineStatus.NOT_PROCESSED,
@@ -369,14 +365,7 @@ def make_progress_headline(
             advice=advice,
             missing=list(missing_detector_notes),
         )
-    if has_ended and not n_finished:
-        return Headline(
-            mark=HeadlineStatus.NOT_PROCESSED,
-            word="Not processed",
-            reason="No CCD produced a result.",
-            missing=list(missing_detector_notes),
-        )
-    progress = f"{n_finished} of {_count_ccds(n_expected)} so far." if n_finished else "Waiting for the first CCD."
+    progress = f"{n_finished} of {pluralize(n_expected, 'CCD')} so far." if n_finished else "Waiting for the first CCD."
     if provisional_verdict is None or provisional_verdict.judgement is Judgement.CANNOT_TELL:
         return Headline(
             mark=HeadlineStatus.IN_WORK, word="Processing", reason=progress, missing=list(missing_detector_notes)
@@ -396,7 +385,3 @@ def make_empty_headline(available_roles: AvailableRoles | None) -> Headline:
     problem_and_advice = available_roles.problem_and_advice if available_roles is not None else None
     reason, advice = problem_and_advice or ("No exposures have been taken tonight.", "")
     return Headline(mark=HeadlineStatus.NO_IMAGE, word="No image yet", reason=reason, advice=advice)
-
-
-def _capitalize(text: str) -> str:
-    return text[:1].upper() + text[1:]

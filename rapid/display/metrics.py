@@ -7,21 +7,19 @@ from prometheus_client import CONTENT_TYPE_LATEST, CollectorRegistry, generate_l
 from prometheus_client.core import GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from rapid.display.live.broadcast import EventBroadcaster
 from rapid.display.live.reader import EventReader
 
 
 class DisplayMetrics(Collector):
     """Collects the metrics on request. Each display has its own registry, because a process may serve several."""
 
-    def __init__(self, reader: EventReader, broadcaster: EventBroadcaster) -> None:
+    def __init__(self, reader: EventReader) -> None:
         self._reader = reader
-        self._broadcaster = broadcaster
 
     def collect(self) -> Iterator[Metric]:
         """Yield the current metric families."""
         yield GaugeMetricFamily(
-            "rapid_display_viewers", "Number of connected browsers", value=float(self._broadcaster.n_browsers)
+            "rapid_display_viewers", "Number of connected browsers", value=float(self._reader.broadcaster.n_browsers)
         )
         backend_up = GaugeMetricFamily(
             "rapid_display_source_up", "Whether a data source is available", labels=["source"]
@@ -35,10 +33,10 @@ class DisplayMetrics(Collector):
         )
 
 
-def metrics_routes(reader: EventReader, broadcaster: EventBroadcaster) -> APIRouter:
+def metrics_routes(reader: EventReader) -> APIRouter:
     """Return the route of ``/metrics``."""
     registry = CollectorRegistry()
-    registry.register(DisplayMetrics(reader, broadcaster))
+    registry.register(DisplayMetrics(reader))
     router = APIRouter()
 
     @router.get("/metrics", tags=["system"], summary="Prometheus metrics", response_class=Response)

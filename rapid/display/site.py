@@ -5,29 +5,10 @@ them.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
-from rapid.display.live.reader import EventReader
 from rapid.display.settings import DisplaySettings
-from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.store import ResultsStore
-
-
-@dataclass(frozen=True)
-class ServedCamera:
-    """A camera whose pages this display serves."""
-
-    settings: DisplaySettings
-    reader: EventReader
-    results: ResultsStore
-    products: ProductsStore
-
-    @property
-    def now_page_path(self) -> str:
-        """URL path of the camera's main page, *Now*."""
-        return self.settings.now_page_path
 
 
 def make_other_camera_settings(settings: DisplaySettings) -> list[DisplaySettings]:

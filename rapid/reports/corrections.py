@@ -7,7 +7,7 @@ from pydantic import Field
 
 from payloads.verdict.verdict import Check, Judgement
 from rapid.base.text.tables import format_csv
-from rapid.documents import FrozenModel
+from rapid.documents import FrozenModel, from_attributes
 from rapid.stores.nightlog.models import LogEntry
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.nightlog.store import NightLog
@@ -61,24 +61,14 @@ def _add_computed_verdict(entry: LogEntry, results: ResultsStore, camera: str, r
     # The newest versions must come last, because `select_main_pipeline_summaries` keeps the last summary of each pipeline.
     versions = [summary for summary in reversed(results.summary_versions(camera, exposure_id)) if summary.run == run]
     computed_verdict = next((summary.verdict for summary in select_main_pipeline_summaries(versions)), None)
-    return ObserverVerdict(
-        exposure_id=exposure_id,
-        day_obs=entry.day_obs,
-        judged=entry.judged,  # the computed grade; `verdict` is the observer's
+    return from_attributes(
+        ObserverVerdict,
+        entry,
         verdict=entry.verdict or Judgement.CANNOT_TELL,
         is_corrected=entry.is_override,
-        author=entry.author,
-        created_at=entry.created_at,
-        text=entry.text,
-        **(
-            {}
-            if computed_verdict is None
-            else {
-                "cause": computed_verdict.main_cause or "",
-                "reason": computed_verdict.reason,
-                "checks": computed_verdict.checks,
-            }
-        ),
+        cause=(computed_verdict.main_cause or "") if computed_verdict else "",
+        reason=computed_verdict.reason if computed_verdict else "",
+        checks=computed_verdict.checks if computed_verdict else (),
     )
 
 

@@ -1,6 +1,6 @@
 """The handover of a night: what the next observer needs to know."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from itertools import groupby
 from statistics import median
@@ -114,10 +114,7 @@ def make_handover(
         key=lambda summary: index_by_exposure[summary.exposure],
     )
     sky_exposures = [summary for summary in exposures if summary.is_sky]
-    transparencies = _measurements(
-        {exposure_summary.exposure: measured_transparency(exposure_summary) for exposure_summary in sky_exposures},
-        sky_exposures,
-    )
+    transparencies = _measurements(sky_exposures, measured_transparency)
     focuser = camera.headers.focus
     unit_mm = focuser.unit_mm if focuser else 1.0
     # If the size of a focuser's step is unknown, a sweep gives only the position in steps.
@@ -133,13 +130,7 @@ def make_handover(
         exclusions=list(exclusions),
         patterns=_list_pattern_periods(exposures),
         focus_position_mm=_last(
-            _measurements(
-                {
-                    exposure_summary.exposure: as_finite_float(exposure_summary.info.get("focus_z_mm"))
-                    for exposure_summary in sky_exposures
-                },
-                sky_exposures,
-            )
+            _measurements(sky_exposures, lambda summary: as_finite_float(summary.info.get("focus_z_mm")))
         ),
         focus_offset_um=_last_metric(sorted_summaries, "wavefront_focus_offset_um", "star_focus_offset_um"),
         best_focus_mm=_last_metric(bracketed, "best_focus_mm") or best_focus,
@@ -156,7 +147,9 @@ def make_handover(
     )
 
 
-def _measurements(values: Mapping[int, float | None], summaries: Sequence[ExposureSummary]) -> list[Measurement]:
+def _measurements(
+    summaries: Sequence[ExposureSummary], read: Callable[[ExposureSummary], float | None]
+) -> list[Measurement]:
     return [
         Measurement(
             exposure_id=summary.exposure,
@@ -166,7 +159,7 @@ def _measurements(values: Mapping[int, float | None], summaries: Sequence[Exposu
             value=value,
         )
         for summary in summaries
-        if (value := values.get(summary.exposure)) is not None
+        if (value := read(summary)) is not None
     ]
 
 
@@ -186,7 +179,7 @@ def _last_metric(summaries: Sequence[ExposureSummary], *names: str) -> Measureme
         for summary in summaries
         if (value := as_finite_float(summary.metrics.get(name))) is not None
     }
-    return _last(_measurements(values, summaries))
+    return _last(_measurements(summaries, lambda summary: values.get(summary.exposure)))
 
 
 def _list_pattern_periods(exposures: Sequence[ExposureSummary]) -> list[PatternPeriod]:

@@ -20,6 +20,7 @@ from rapid.definitions.exposure.names import name_exposure
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.times import as_utc, day_obs_at
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
 from rapid.reports.corrections import observer_verdicts
 from rapid.reports.handover import make_handover, read_exclusions
@@ -170,11 +171,6 @@ def _with_transparency(summary: ExposureSummary) -> ExposureSummary:
     return summary.model_copy(update={"metrics": summary.metrics | {"transparency_median": transparency}})
 
 
-def is_sky(summary: ExposureSummary) -> bool:
-    """Whether an exposure is of the sky."""
-    return summary.is_sky
-
-
 def list_missing(summary: ExposureSummary, detector_names: dict[int, str]) -> list[MissingReport]:
     """Return the detectors of an exposure that lack a result, by state and reason."""
     grouped: dict[tuple[str, str], list[str]] = {}
@@ -196,15 +192,8 @@ def not_read_out(summary: ExposureSummary, detector_names: dict[int, str], camer
 
 
 def _make_missing_report(summary: ExposureSummary, state: str, reason: str, detectors: list[str]) -> MissingReport:
-    return MissingReport(
-        exposure_id=summary.exposure,
-        seq_num=summary.seq_num,
-        pipeline=summary.pipeline,
-        n_finished=summary.n_finished,
-        n_expected=summary.n_expected,
-        state=state,
-        reason=reason,
-        detectors=detectors,
+    return from_attributes(
+        MissingReport, summary, exposure_id=summary.exposure, state=state, reason=reason, detectors=detectors
     )
 
 

@@ -8,6 +8,7 @@ from payloads.night.targets import TargetTime
 from payloads.night.wording import bind_units, format_duration, format_fwhm, format_minutes
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
+from rapid.base.text.tables import format_table
 
 if TYPE_CHECKING:  # `rapid judge` wraps sentences without a report
     from payloads.night.season import Season
@@ -35,20 +36,18 @@ def describe_report(report: "NightReport") -> str:
         report.goal_note,
         wrap_sentences([f"Needs attention: {warning}" for warning in report.list_warnings()]),
         _describe_targets([((), row) for row in report.targets], report),
-        "\n".join(_describe_losses(report)),
-        "\n".join(_describe_periods(report)),
+        _describe_losses(report),
+        _describe_periods(report),
         "\n".join(_describe_regraded(report)),
     ]
     return "\n\n".join(filter(None, sections))
 
 
-def _align(rows: Sequence[Sequence[str]], *, n_text_columns: int) -> Iterator[str]:
-    """Yield a table whose first row is its header, unless it has no other row."""
-    cells = [[one_line(cell) for cell in row] for row in rows]
-    widths = [max(map(len, column)) for column in zip(*cells, strict=True)]
-    for row in cells if len(cells) > 1 else ():
-        aligned = (cell.ljust(widths[n]) if n < n_text_columns else cell.rjust(widths[n]) for n, cell in enumerate(row))
-        yield "  ".join(aligned).rstrip()
+def _tabulate(headings: Sequence[str], rows: Sequence[Sequence[str]], *, n_text_columns: int) -> str:
+    """Return a table whose further columns are aligned to the right; nothing if it has no rows."""
+    return (
+        "\n".join(format_table(headings, rows, align=("<" * n_text_columns).ljust(len(headings), ">"))) if rows else ""
+    )
 
 
 def describe_season(season: "Season", *, with_nights: bool = True) -> str:
@@ -79,10 +78,10 @@ def _describe_targets(
         )
         for cells, row in targets
     ]
-    return "\n".join(_align([(*titles, "Good [min]", "Usable", "Bad", "FWHM"), *rows], n_text_columns=len(titles)))
+    return _tabulate((*titles, "Good [min]", "Usable", "Bad", "FWHM"), rows, n_text_columns=len(titles))
 
 
-def _describe_losses(report: "NightReport") -> Iterator[str]:
+def _describe_losses(report: "NightReport") -> str:
     rows = [
         (
             loss.text,
@@ -92,16 +91,16 @@ def _describe_losses(report: "NightReport") -> Iterator[str]:
         )
         for loss in report.lost
     ]
-    return _align([("Cause", "Lost", "Bad exposures", "Only Usable"), *rows], n_text_columns=1)
+    return _tabulate(("Cause", "Lost", "Bad exposures", "Only Usable"), rows, n_text_columns=1)
 
 
-def _describe_periods(report: "NightReport") -> Iterator[str]:
+def _describe_periods(report: "NightReport") -> str:
     periods = report.main_periods
     title = (
         "Periods with problems" if len(periods) == len(report.story) else f"The worst of {len(report.story)} periods"
     )
     rows = [(period.line, period.names, str(period.n_bad or "–")) for period in periods]
-    return _align([(title, "Exposures", "Bad"), *rows], n_text_columns=2)
+    return _tabulate((title, "Exposures", "Bad"), rows, n_text_columns=2)
 
 
 def _describe_regraded(report: "NightReport") -> Iterator[str]:

@@ -2,20 +2,14 @@
 
 import base64
 import contextlib
-from typing import TYPE_CHECKING
 
 import numpy as np
 
 from payloads.night.contact_sheet import list_pictured
 from payloads.night.digest import NightDigest
-from rapid.base.runtime.lazy_modules import lazy_module
+from rapid.base.runtime.lazy_opencv import cv2
 from rapid.errors import NotFoundError, RapidError
 from rapid.stores.products.store import ProductsStore
-
-if TYPE_CHECKING:
-    import cv2
-else:
-    cv2 = lazy_module("cv2")
 
 SIDE_PX = 160
 """Length of the longer side on the display. A report has twice as much, for paper and for dense screens."""

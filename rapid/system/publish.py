@@ -24,7 +24,6 @@ from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
 from rapid.publish.role import LEASE_S, Publisher
 from rapid.publish.rubintv.channels import load_catalogue
-from rapid.publish.rubintv.keys import format_day_obs
 from rapid.publish.rubintv.publisher import BucketDestination, RubinTVPublisher
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import ExposureSummary
@@ -315,11 +314,6 @@ async def publish_nights(
     """
     if not settings.has_duty(duty := Duty.CONSDB if with_consdb else Duty.RUBINTV):
         raise ConfigurationError("shadow", f"nothing is published in shadow mode; add `{duty}` to RAPID_DUTIES")
-    for day_obs in days:
-        try:
-            format_day_obs(day_obs)
-        except ValueError as error:
-            raise ConfigurationError("night", f"{day_obs} is not a day as YYYYMMDD: {error}") from None
     camera = load_and_register_camera(settings.camera)
     results = await asyncio.to_thread(open_results, settings.results)
     try:

@@ -1,5 +1,6 @@
 """Prometheus metrics of the job queue, which are read from Redis at each scrape."""
 
+from collections import Counter
 from collections.abc import Iterator
 from typing import Self
 
@@ -53,13 +54,11 @@ class QueueMetrics(Collector):
         heartbeat_age = GaugeMetricFamily(
             "rapid_worker_heartbeat_age_seconds", "Time since the last heartbeat of a worker", labels=["worker"]
         )
-        n_workers_by_state: dict[str, int] = {}
         for worker in status.workers:
             heartbeat_age.add_metric([worker.worker_id], (status.now_ms - worker.seen_ms) / 1000)
-            n_workers_by_state[worker.state] = n_workers_by_state.get(worker.state, 0) + 1
         yield heartbeat_age
         workers = GaugeMetricFamily("rapid_workers", "Workers by state", labels=["state"])
-        for state, number in sorted(n_workers_by_state.items()):
+        for state, number in sorted(Counter(worker.state for worker in status.workers).items()):
             workers.add_metric([state], number)
         yield workers
         for name, text, value in (

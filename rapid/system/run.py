@@ -17,7 +17,8 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.definitions.sky_folder import GAIA_FOLDER
-from rapid.display.settings import DisplayOptions, DisplaySettings
+from rapid.display.settings import DisplaySettings
+from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import load_and_register_camera
@@ -103,14 +104,7 @@ def make_access(settings: RoleSettings) -> "Access":
     """Return the access control for changes over HTTP. Raise `ConfigurationError` if its settings are invalid."""
     from rapid.base.http.access import Access, AccessSettings
 
-    return Access(
-        AccessSettings(
-            token=settings.token,
-            proxy_header=settings.proxy_header,
-            proxy_scope=settings.proxy_scope,
-            trusted_proxies=settings.trusted_proxies,
-        )
-    )
+    return Access(from_attributes(AccessSettings, settings, hosts=""))  # the host names are those of the display
 
 
 async def run_head(
@@ -360,26 +354,17 @@ async def run_display(settings: RoleSettings, stop: asyncio.Event | None = None)
     from rapid.display.app import serve
 
     stop = stop or stop_on_signals()
-    shared_fields = (
-        *DisplayOptions.model_fields,
-        "redis_url",
-        "ingest_run",
-        "token",
-        "proxy_header",
-        "trusted_proxies",
-        "hosts",
-        "templates",
-    )
-    display = DisplaySettings(
-        **{name: getattr(settings, name) for name in shared_fields},
-        camera=load_and_register_camera(settings.camera).name,
-        results_url=settings.results,
-        products_url=settings.products,
-        raws_url=settings.raws,
-        calibs_path=settings.calibs,
-        thresholds=check_thresholds(settings),
-        requirements=check_requirements(settings),
-    )
+    own_fields = {
+        "camera": load_and_register_camera(settings.camera).name,
+        "results_url": settings.results,
+        "products_url": settings.products,
+        "raws_url": settings.raws,
+        "calibs_path": settings.calibs,
+        "thresholds": check_thresholds(settings),
+        "requirements": check_requirements(settings),
+    }
+    shared_fields = {name: value for name, value in settings if name in DisplaySettings.model_fields}
+    display = DisplaySettings.model_validate(shared_fields | own_fields)
 
     def print_url(url: str) -> None:
         print(url, flush=True)  # noqa: T201 - the one line of output that a supervisor reads

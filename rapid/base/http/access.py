@@ -21,7 +21,7 @@ from typing import Annotated, Any
 from urllib.parse import unquote, urlsplit
 
 import structlog
-from fastapi import APIRouter, Request, Security
+from fastapi import APIRouter, Depends, Request, Security
 from fastapi.security import HTTPAuthorizationCredentials, HTTPBearer
 from pydantic import BaseModel, Field, SecretStr
 from starlette.exceptions import HTTPException
@@ -357,3 +357,14 @@ def _is_cross_site(request: Request) -> bool:
         return urlsplit(origin).netloc not in hosts
     except ValueError:  # a malformed URL
         return True
+
+
+def _authorize(
+    request: Request, _: Annotated[HTTPAuthorizationCredentials | None, Security(_bearer)] = None
+) -> Principal:
+    access: Access = request.app.state.access
+    return access.may_change(request)
+
+
+Author = Annotated[Principal, Depends(_authorize)]
+"""The parameter of a route that makes a change. It applies `Access.may_change` of the application's ``state.access``."""

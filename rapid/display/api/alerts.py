@@ -1,17 +1,15 @@
 """HTTP routes for alerts, silences and the night's state (observing, paused or ended). Changes require an access token."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime, timedelta
 from typing import Annotated
 
-from fastapi import APIRouter, Depends, Path, Query
+from fastapi import APIRouter, Path, Query
 from pydantic import BaseModel, Field
 
 from rapid.alerts.exposures import AlertExposure
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import Author
 from rapid.board.dispatch.models import EventKind
-from rapid.display.api.query_checks import check_day
 from rapid.display.api.routes import DayObs, ExposureId
 from rapid.display.expired_products import find_expired
 from rapid.display.live.reader import EventReader
@@ -20,8 +18,6 @@ from rapid.stores.alerts.models import Alert, Silence
 from rapid.stores.alerts.night_state import MAX_REASON_LENGTH, NightState, NightStateChange, NightStateStore
 from rapid.stores.alerts.silences import MAX_DURATION, SilenceStore
 from rapid.stores.alerts.store import AlertStore
-from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.store import ResultsStore
 
 AlertId = Annotated[int, Path(gt=0, le=2**53, description="Alert id.")]
 
@@ -66,23 +62,10 @@ def _make_alert_list(alerts: list[Alert]) -> AlertList:
     return AlertList(alerts=alerts, n_open=sum(alert.is_open for alert in alerts))
 
 
-def alert_routes(
-    access: Access,
-    results: ResultsStore,
-    reader: EventReader,
-    products: ProductsStore,
-    *,
-    make_page_routes: Callable[[Callable[[int], Awaitable[Alert]]], APIRouter],
-) -> APIRouter:
-    """Return the API routes of the alerts, together with the routes of the HTML pages that show them.
-
-    Parameters
-    ----------
-    make_page_routes
-        Builds the routes of the HTML pages, given a function that loads an alert by its id.
-    """
+def alert_routes(reader: EventReader) -> APIRouter:
+    """Return the routes of the alerts, their silences and the state of the night."""
     router = APIRouter(tags=["alerts"])
-    camera, alert_store = reader.camera, AlertStore(results.engine)
+    camera, results, alert_store = reader.camera, reader.results, AlertStore(reader.results.engine)
 
     @router.get("/api/alerts", summary="The firing alerts")
     async def list_firing_alerts() -> AlertList:
@@ -99,7 +82,6 @@ def alert_routes(
         ] = None,
     ) -> AlertList:
         """Return the alerts that were firing at some time during the observing day."""
-        check_day("day_obs", day_obs)
         return _make_alert_list(
             await reader.query_results(lambda: alert_store.of_night(camera, day_obs, before=before))
         )
@@ -125,11 +107,11 @@ def alert_routes(
         exposure_id = alert_condition.exposure_id or 0
         summary = await reader.query_results(lambda: results.latest_summary(camera.name, exposure_id))
         key = summary.products.get("mosaic") if summary else None
-        return AlertMosaic(picture=None if await find_expired(products, [key]) else key)
+        return AlertMosaic(picture=None if await find_expired(reader.products, [key]) else key)
 
     @router.post("/api/alerts/{alert_id}/acknowledge", summary="Acknowledge an alert")
     @router.post("/api/alerts/{alert_id}/seen", summary="Alias of acknowledge")
-    async def acknowledge_alert(alert_id: AlertId, user: Annotated[Principal, Depends(access.may_change)]) -> Alert:
+    async def acknowledge_alert(alert_id: AlertId, user: Author) -> Alert:
         """Acknowledge an alert. Browsers stop sounding it and it is not escalated, but it fires until it is resolved."""
         alert = await asyncio.to_thread(
             alert_store.acknowledge, camera.name, alert_id, by=user.name, now=datetime.now(UTC)
@@ -138,15 +120,14 @@ def alert_routes(
         await reader.announce(EventKind.LOG_CHANGED, "alerts", event_data)
         return alert
 
-    router.include_router(_silence_routes(access, results, reader))
-    router.include_router(_night_state_routes(access, results, reader))
-    router.include_router(make_page_routes(get_alert))
+    router.include_router(_silence_routes(reader))
+    router.include_router(_night_state_routes(reader))
     return router
 
 
-def _silence_routes(access: Access, results: ResultsStore, reader: EventReader) -> APIRouter:
+def _silence_routes(reader: EventReader) -> APIRouter:
     router, camera = APIRouter(), reader.camera.name
-    alert_store, silence_store = AlertStore(results.engine), SilenceStore(results.engine)
+    alert_store, silence_store = AlertStore(reader.results.engine), SilenceStore(reader.results.engine)
 
     @router.get("/api/silences", summary="The active silences")
     async def active_silences() -> SilenceList:
@@ -156,9 +137,7 @@ def _silence_routes(access: Access, results: ResultsStore, reader: EventReader) 
         )
 
     @router.post("/api/alerts/{alert_id}/silence", summary="Silence an alert")
-    async def add_silence(
-        alert_id: AlertId, body: SilenceRequest, user: Annotated[Principal, Depends(access.may_change)]
-    ) -> Silence:
+    async def add_silence(alert_id: AlertId, body: SilenceRequest, user: Author) -> Silence:
         """Stop the notifications of this alert, and of later alerts about the same problem, for a time."""
         alert = await asyncio.to_thread(alert_store.get, camera, alert_id)
         alert_condition = alert.problem
@@ -174,12 +153,8 @@ def _silence_routes(access: Access, results: ResultsStore, reader: EventReader) 
         await reader.announce(EventKind.LOG_CHANGED, "alerts", silence.to_event())
         return silence
 
-    @router.delete(
-        "/api/silences/{silence_id}",
-        summary="End a silence",
-        dependencies=[Depends(access.may_change)],
-    )
-    async def expire_silence(silence_id: Annotated[int, Path(gt=0, le=2**53)]) -> Silence:
+    @router.delete("/api/silences/{silence_id}", summary="End a silence")
+    async def expire_silence(silence_id: Annotated[int, Path(gt=0, le=2**53)], _: Author) -> Silence:
         """End a silence now. Receivers are notified of the suppressed alerts that are still firing."""
         silence = await asyncio.to_thread(silence_store.expire, camera, silence_id, now=datetime.now(UTC))
         await reader.announce(EventKind.LOG_CHANGED, "alerts", silence.to_event())
@@ -188,8 +163,8 @@ def _silence_routes(access: Access, results: ResultsStore, reader: EventReader) 
     return router
 
 
-def _night_state_routes(access: Access, results: ResultsStore, reader: EventReader) -> APIRouter:
-    router, camera, night_state_store = APIRouter(), reader.camera.name, NightStateStore(results.engine)
+def _night_state_routes(reader: EventReader) -> APIRouter:
+    router, camera, night_state_store = APIRouter(), reader.camera.name, NightStateStore(reader.results.engine)
 
     @router.get("/api/night-state", summary="Whether the night is observing, paused or ended")
     async def night_state() -> NightStateChange:
@@ -197,9 +172,7 @@ def _night_state_routes(access: Access, results: ResultsStore, reader: EventRead
         return await reader.query_results(lambda: night_state_store.current(camera))
 
     @router.put("/api/night-state", summary="Pause, end or resume the night")
-    async def set_night_state(
-        body: NightStateRequest, user: Annotated[Principal, Depends(access.may_change)]
-    ) -> NightStateChange:
+    async def set_night_state(body: NightStateRequest, user: Author) -> NightStateChange:
         """Set the state. A lack of new images raises an alert only in the state ``observing``.
 
         Every on-sky exposure sets the state back to ``observing``.

@@ -18,8 +18,8 @@ from rapid.definitions.pipeline.store import main_pipeline
 from rapid.display.expired_products import prune_records
 from rapid.display.headline import Headline, make_empty_headline, make_verdict_headline
 from rapid.display.live.image_age import describe_last_image, make_beat
+from rapid.display.live.reader import EventReader
 from rapid.display.models import LastImage
-from rapid.display.site import ServedCamera
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import NotFoundError
 from rapid.stores.results.models import ExposureSummary
@@ -112,7 +112,7 @@ def make_camera_state(
     )
 
 
-def camera_routes(served_cameras: Sequence[ServedCamera]) -> APIRouter:
+def camera_routes(readers: Sequence[EventReader]) -> APIRouter:
     """Return the route that lists all cameras."""
     router = APIRouter()
 
@@ -120,29 +120,22 @@ def camera_routes(served_cameras: Sequence[ServedCamera]) -> APIRouter:
     async def cameras() -> list[CameraState]:
         """Return the cameras that this display serves, followed by others that have stored results or a display URL."""
         states = [
-            await _read_camera_state(served_camera, served_camera.settings.camera, served_camera.now_page_path)
-            for served_camera in served_cameras
+            await _read_camera_state(reader, reader.settings.camera, reader.settings.now_page_path)
+            for reader in readers
         ]
-        first_camera, served_names = (
-            served_cameras[0],
-            {served_camera.settings.camera for served_camera in served_cameras},
-        )
-        display_urls = first_camera.settings.other_displays
+        served_names, display_urls = {state.camera for state in states}, readers[0].settings.other_displays
         for name in dict.fromkeys([*display_urls, *list_cameras()]):
             if name not in served_names:
-                other_camera_state = await _read_camera_state(first_camera, name, display_urls.get(name, ""))
-                states += (
-                    [other_camera_state]
-                    if other_camera_state.exposure_id is not None or other_camera_state.address
-                    else []
-                )
+                state = await _read_camera_state(readers[0], name, display_urls.get(name, ""))
+                if state.exposure_id is not None or state.address:
+                    states.append(state)
         return states
 
     return router
 
 
-async def _read_camera_state(served_camera: ServedCamera, camera: str, display_url: str) -> CameraState:
-    run, reader, results = served_camera.settings.run, served_camera.reader, served_camera.results
+async def _read_camera_state(reader: EventReader, camera: str, display_url: str) -> CameraState:
+    run, results = reader.settings.run, reader.results
     recent_summaries = await reader.query_results(
         lambda: (
             read_latest_summaries(results, camera, limit=N_RECENT_SUMMARIES)
@@ -150,13 +143,13 @@ async def _read_camera_state(served_camera: ServedCamera, camera: str, display_u
             else results.summaries(camera, limit=N_RECENT_SUMMARIES, run=run)
         )
     )
-    base_path = served_camera.settings.base_path
-    if camera != served_camera.settings.camera:  # Other cameras may keep their products in another store.
+    base_path = reader.settings.base_path
+    if camera != reader.settings.camera:  # Other cameras may keep their products in another store.
         return make_camera_state(camera, display_url, recent_summaries, base_path=base_path)
     return make_camera_state(
         camera,
         display_url,
-        await prune_records(served_camera.products, select_newest_summaries(recent_summaries, now=datetime.now(UTC))),
+        await prune_records(reader.products, select_newest_summaries(recent_summaries, now=datetime.now(UTC))),
         base_path=base_path,
         earlier=reader.night.earlier_beats,
         visits=reader.announced_visits,

@@ -5,10 +5,10 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 from typing import Annotated, Any, Literal
 
-from fastapi import APIRouter, Body, Depends, Header, Path, Query, Response
+from fastapi import APIRouter, Body, Header, Path, Query, Response
 from pydantic import BaseModel, Field
 
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import Author
 from rapid.base.http.error_responses import (
     ConflictError,
     PreconditionFailedError,
@@ -92,7 +92,7 @@ def _set_etag(response: Response, document: ControlDocument) -> ControlDocument:
     return document
 
 
-def control_routes(store: AsyncControlStore, access: Access) -> APIRouter:
+def control_routes(store: AsyncControlStore) -> APIRouter:
     """Return the routes below ``/api/control`` and ``/api/patterns``.
 
     Parameters
@@ -101,7 +101,6 @@ def control_routes(store: AsyncControlStore, access: Access) -> APIRouter:
         The control state. Its camera and pipelines decide what is valid.
     """
     router = APIRouter(tags=["control"])
-    Authorized = Annotated[Principal, Depends(access.may_change)]
 
     @router.get("/api/control", summary="The current control state")
     async def read(response: Response) -> ControlDocument:
@@ -117,7 +116,7 @@ def control_routes(store: AsyncControlStore, access: Access) -> APIRouter:
 
     @router.patch("/api/control", summary="Change the control state")
     async def change(
-        principal: Authorized,
+        principal: Author,
         response: Response,
         patch: Annotated[
             dict[str, Any],
@@ -140,7 +139,7 @@ def control_routes(store: AsyncControlStore, access: Access) -> APIRouter:
 
     @router.post("/api/control/patterns/{name}", summary="Save a pattern by name")
     async def save_pattern(
-        principal: Authorized,
+        principal: Author,
         response: Response,
         name: PatternName,
         body: PatternBody,
@@ -156,7 +155,7 @@ def control_routes(store: AsyncControlStore, access: Access) -> APIRouter:
 
     @router.delete("/api/control/patterns/{name}", summary="Delete a saved pattern")
     async def forget_pattern(
-        principal: Authorized, response: Response, name: PatternName, reason: Reason = "", source: SourceHeader = None
+        principal: Author, response: Response, name: PatternName, reason: Reason = "", source: SourceHeader = None
     ) -> ControlDocument:
         """Delete a saved pattern; refused while another field uses it."""
         document = await store.read()
@@ -179,10 +178,7 @@ def control_routes(store: AsyncControlStore, access: Access) -> APIRouter:
         """Return the detectors that an expression selects; without one, every built-in and saved pattern."""
         saved_patterns = (await store.read()).state.patterns
         if expression is None:
-            return [
-                PatternDescription.model_validate(description)
-                for description in describe_patterns(store.camera, saved_patterns)
-            ]
+            return [PatternDescription(**fields) for fields in describe_patterns(store.camera, saved_patterns)]
         try:
             pattern = parse_pattern(expression)
             return PatternPreview(

@@ -4,10 +4,10 @@ import asyncio
 from datetime import UTC, datetime
 from typing import Annotated
 
-from fastapi import APIRouter, Depends, Path, Query, Response
+from fastapi import APIRouter, Path, Query, Response
 from pydantic import BaseModel, Field
 
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import Author
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -49,10 +49,10 @@ class ExclusionRequest(NoExtraFieldsModel):
     )
 
 
-def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader) -> APIRouter:
+def exclusion_routes(reader: EventReader) -> APIRouter:
     """Return the routes below ``/api/exclusions``."""
     router = APIRouter(tags=["exclusions"])
-    camera = reader.camera
+    camera, store = reader.camera, ExclusionStore(reader.results.engine)
 
     def get_next_exposure_start(now: datetime) -> datetime:
         newest_exposure = reader.night.newest
@@ -102,9 +102,7 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
         return make_view([record], datetime.now(UTC)).exclusions[0]
 
     @router.post("/api/exclusions", status_code=201, summary="Exclude detectors or amps")
-    async def exclude(
-        request: ExclusionRequest, user: Annotated[Principal, Depends(access.may_change)], response: Response
-    ) -> ExclusionList:
+    async def exclude(request: ExclusionRequest, user: Author, response: Response) -> ExclusionList:
         """Exclude the given detectors and amplifiers atomically, by default from the next exposure on."""
         now = datetime.now(UTC)
         targets = parse_targets(request.targets, camera)
@@ -131,7 +129,7 @@ def exclusion_routes(access: Access, store: ExclusionStore, reader: EventReader)
     @router.delete("/api/exclusions/{exclusion_id}", summary="End an exclusion")
     async def end_exclusion(
         exclusion_id: ExclusionId,
-        user: Annotated[Principal, Depends(access.may_change)],
+        user: Author,
         reason: Annotated[
             str, Query(max_length=MAX_REASON_LENGTH, description="Reason, which is recorded with the change.")
         ] = "",

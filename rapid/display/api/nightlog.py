@@ -1,30 +1,28 @@
 """HTTP routes for the night log, the observers' comments and quality flags. Writing requires an access token."""
 
 import asyncio
-from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from datetime import UTC, datetime
 from typing import Annotated
 
-from fastapi import APIRouter, Depends, Path, Query, Response
+from fastapi import APIRouter, Path, Query, Response
 from pydantic import BaseModel, Field
 
 from payloads.verdict.verdict import Judgement
-from rapid.base.http.access import UNNAMED_TOKEN, Access, Principal
+from rapid.base.http.access import UNNAMED_TOKEN, Author, Principal
 from rapid.board.campaign.named_exposures import ExposureLookup
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.display.api.query_checks import check_exposures
 from rapid.display.api.routes import DayObs, ExposureId
-from rapid.display.live.reader import EventReader
+from rapid.display.live.archive import NightArchive
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.nightlog.export import as_csv
 from rapid.stores.nightlog.models import MAX_TEXT_LENGTH, Flag, LogEntry, collect_flags
 from rapid.stores.nightlog.night import name_entries, read_observer_grades
 from rapid.stores.nightlog.store import NightLog
-from rapid.stores.results.store import ResultsStore
 
 EntryId = Annotated[int, Path(gt=0, le=2**53, description="Entry id.")]
 IncludeHistory = Annotated[bool, Query(description="Include retracted and replaced entries.")]
@@ -64,24 +62,17 @@ def name_observer(user: Principal) -> str:
     return "observer" if user.name == UNNAMED_TOKEN else user.name
 
 
-def log_routes(
-    access: Access,
-    store: NightLog,
-    reader: EventReader,
-    known_exposures: ExposureLookup | None = None,
-    get_computed_grade: Callable[[int], Awaitable[Judgement | None]] | None = None,
-) -> APIRouter:
+def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRouter:
     """Return the routes of the night log.
 
     Parameters
     ----------
     known_exposures
-        Used to reject entries about exposures that do not exist. If None, all exposures are accepted.
-    get_computed_grade
-        Returns the computed grade of an exposure, which is stored together with the observer's.
+        Used to reject entries about exposures that do not exist.
     """
     router = APIRouter(tags=["night log"])
-    camera, results = reader.camera.name, ResultsStore(store.engine)
+    reader, results = archive.reader, archive.reader.results
+    camera, store = reader.camera.name, NightLog(results.engine)
 
     async def announce_change(entry: LogEntry, action: str) -> None:
         event_data = {"what": action, "id": entry.id, "day_obs": entry.day_obs, "exposure_id": entry.exposure_id}
@@ -115,20 +106,20 @@ def log_routes(
         return NightLogView(day_obs=day_obs, entries=entries, flags=collect_flags(entries), verdicts=grades)
 
     @router.post("/api/log", status_code=201, summary="Write a comment, set a flag")
-    async def write(request: LogRequest, user: Annotated[Principal, Depends(access.may_change)]) -> LogEntry:
+    async def write(request: LogRequest, user: Author) -> LogEntry:
         """Write an entry; it appears on every open page."""
         day_obs = exposure_id_to_day_obs(request.exposure_id) if request.exposure_id is not None else request.day_obs
         if day_obs is None:
             raise BadRequestError("exposure_id", "is missing; specify an exposure, or specify a night with day_obs")
         if request.day_obs not in {None, day_obs}:
             raise BadRequestError("day_obs", f"exposure {request.exposure_id} belongs to {day_obs}")
-        if request.exposure_id is not None and known_exposures is not None and not request.force:
+        if request.exposure_id is not None and not request.force:
             requested_exposures = [(str(request.exposure_id), (request.exposure_id,))]
             await check_exposures(reader, known_exposures, requested_exposures, field="exposure_id")
         computed_grade = None
-        if request.verdict is not None and request.exposure_id is not None and get_computed_grade is not None:
+        if request.verdict is not None and request.exposure_id is not None:
             with suppress(NotFoundError):
-                computed_grade = await get_computed_grade(request.exposure_id)
+                computed_grade = await archive.judgement(request.exposure_id)
         entry = await asyncio.to_thread(
             store.write,
             camera,
@@ -146,7 +137,7 @@ def log_routes(
         return entry
 
     @router.delete("/api/log/{entry_id}", summary="Retract an entry")
-    async def retract(entry_id: EntryId, user: Annotated[Principal, Depends(access.may_change)]) -> LogEntry:
+    async def retract(entry_id: EntryId, user: Author) -> LogEntry:
         """Retract an entry. It stays in the history, with the user who retracted it."""
         entry = await asyncio.to_thread(store.retract, camera, entry_id, by=name_observer(user), now=datetime.now(UTC))
         await announce_change(entry, "retracted")

@@ -13,9 +13,7 @@ from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.api.routes import DetectorId, ExposureId
 from rapid.display.expired_products import prune_records
 from rapid.display.live.archive import NightArchive
-from rapid.display.live.broadcast import EventBroadcaster
 from rapid.display.live.processing_timeline import Timeline, make_timeline
-from rapid.display.live.reader import EventReader
 from rapid.display.models import (
     DetectorView,
     FailuresView,
@@ -24,21 +22,14 @@ from rapid.display.models import (
     StatusView,
 )
 from rapid.errors import NotFoundError, StoreError
-from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.store import ResultsStore
 
 MAX_DEAD_LETTERS = 200
 
 
-def processing_routes(
-    archive: NightArchive,
-    reader: EventReader,
-    broadcaster: EventBroadcaster,
-    results: ResultsStore,
-    products: ProductsStore,
-) -> APIRouter:
+def processing_routes(archive: NightArchive) -> APIRouter:
     """Return the routes on the processing."""
+    reader, results, products = archive.reader, archive.reader.results, archive.reader.products
     router, camera = APIRouter(prefix="/api"), archive.camera.name
 
     @router.get("/exposures/{exposure_id}/versions", tags=["exposures"], summary="All versions of its summaries")
@@ -108,7 +99,7 @@ def processing_routes(
             workers=document.pop("workers"),
             board=document,
             sources=reader.backend_health,
-            viewers=broadcaster.n_browsers,
+            viewers=reader.broadcaster.n_browsers,
         )
 
     @router.get("/quarantine", tags=["failures"], summary="Raws that could not be read")

@@ -4,7 +4,7 @@ Each error names the invalid field and the valid values.
 """
 
 from collections.abc import Iterable
-from datetime import UTC, date, datetime
+from datetime import UTC, datetime
 
 from rapid.board.campaign.named_exposures import EnteredExposures, ExposureLookup
 from rapid.definitions.calib_kinds import CALIB_KINDS
@@ -57,25 +57,6 @@ def check_filter(results: ResultsStore, camera: Camera, physical_filter: str | N
         return
     if not results.calibs(camera.name, physical_filter=physical_filter, state=None, limit=1):
         raise BadRequestError(
-            "physical_filter", f"{camera.name} has no filter {physical_filter!r}; it has {_join_names(camera.filters)}"
+            "physical_filter",
+            f"{camera.name} has no filter {physical_filter!r}; it has {', '.join(camera.filters) or 'none'}",
         )
-
-
-def check_day(field: str, day_obs: int | None) -> None:
-    """Raise BadRequestError if a number is not a calendar day; None means any."""
-    if day_obs is None:
-        return
-    try:
-        date(day_obs // 10_000, day_obs // 100 % 100, day_obs % 100)
-    except ValueError as error:
-        raise BadRequestError(field, f"{day_obs} is not an observing day (YYYYMMDD)") from error
-
-
-def check_days(first_day: int, last_day: int) -> None:
-    """Raise BadRequestError if the first day is after the last one."""
-    if first_day > last_day:
-        raise BadRequestError("first_day", f"{first_day} is after last_day, {last_day}")
-
-
-def _join_names(names: Iterable[str]) -> str:
-    return ", ".join(names) or "none"

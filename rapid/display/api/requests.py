@@ -8,17 +8,18 @@ import asyncio
 import contextlib
 import functools
 import uuid
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator
 from typing import Annotated, Any
 
-from fastapi import APIRouter, Depends, Header, Query, Request, Response
+from fastapi import APIRouter, Header, Query, Request, Response
 from fastapi import Path as PathParameter
 from pydantic import BaseModel, Field
 from starlette.responses import JSONResponse, StreamingResponse
 
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import Author
 from rapid.base.http.error_responses import make_error_body
 from rapid.base.runtime.backoff import wait_for_event
+from rapid.board.control.store import AsyncControlStore
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.checks import check_spec
 from rapid.board.requests.models import (
@@ -32,8 +33,7 @@ from rapid.board.requests.models import (
 )
 from rapid.board.requests.reading import read_request
 from rapid.board.requests.store import AsyncRequestQueue
-from rapid.definitions.camera.models import Camera
-from rapid.definitions.pipeline.models import PipelineRegistry
+from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.display.api.waiters import WaitingClients
 from rapid.errors import BadRequestError, NotFoundError, RapidError
 
@@ -46,7 +46,6 @@ KEEP_ALIVE_S = 15.0
 """Interval of keep-alive comments in an idle event stream, so that proxies keep it open."""
 
 
-SavedPatternsGetter = Callable[[], Awaitable[Mapping[str, str]]]
 RequestId = Annotated[str, PathParameter(pattern=REQUEST_ID_PATTERN, description="Id from the response to the POST.")]
 
 
@@ -61,6 +60,12 @@ class RequestList(BaseModel):
     """Requests without their answers, newest first."""
 
     requests: list[RequestView]
+
+
+async def check_request(spec: RequestSpec, control: AsyncControlStore) -> None:
+    """Raise `BadRequestError` if a request does not fit the camera, the pipelines or the saved CCD selections."""
+    patterns = (await control.read()).state.patterns if isinstance(spec.detectors, str) else {}
+    await asyncio.to_thread(check_spec, spec, control.camera, default_pipeline_registry(), saved_patterns=patterns)
 
 
 async def post_and_wait(
@@ -83,26 +88,18 @@ async def cancel_and_wait(request_queue: AsyncRequestQueue, record: RequestRecor
 
 
 def request_routes(
-    request_queue: AsyncRequestQueue,
-    camera: Camera,
-    registry: PipelineRegistry,
-    access: Access,
-    *,
-    get_saved_patterns: SavedPatternsGetter | None = None,
-    waiters: WaitingClients | None = None,
-    archive: RequestArchive | None = None,
+    request_queue: AsyncRequestQueue, control: AsyncControlStore, waiters: WaitingClients, archive: RequestArchive
 ) -> APIRouter:
     """Return the routes below ``/api/requests``.
 
     Parameters
     ----------
-    get_saved_patterns
-        Returns the saved CCD selection patterns by name.
+    control
+        Holds the saved CCD selection patterns.
     archive
         Holds the requests that have expired from Redis.
     """
     router = APIRouter(tags=["requests"])
-    waiter_registry = waiters or WaitingClients()
 
     def make_url(request: Request, request_id: str) -> str:
         return str(request.url_for("show_request", request_id=request_id).path)
@@ -120,7 +117,7 @@ def request_routes(
     async def post_request(
         request: Request,
         response: Response,
-        principal: Annotated[Principal, Depends(access.may_change)],
+        principal: Author,
         idempotency_key: Annotated[
             str | None,
             Header(
@@ -135,10 +132,7 @@ def request_routes(
             if spec.client_key is None:
                 # If Redis's reply is lost, the submission is retried. The key lets the head detect the duplicate.
                 spec = spec.model_copy(update={"client_key": idempotency_key or f"auto-{uuid.uuid4().hex}"})
-            patterns = (
-                await get_saved_patterns() if get_saved_patterns is not None and isinstance(spec.detectors, str) else {}
-            )
-            await asyncio.to_thread(check_spec, spec, camera, registry, saved_patterns=patterns)
+            await check_request(spec, control)
             record = await post_and_wait(request_queue, spec, by=principal.name, source="http")
         except BadRequestError:
             with contextlib.suppress(RapidError):
@@ -187,12 +181,12 @@ def request_routes(
         try:
             record = await request_queue.read(request_id)
         except NotFoundError:
-            if archive is None or (stored := await asyncio.to_thread(archive.get, camera.name, request_id)) is None:
+            if (stored := await asyncio.to_thread(archive.get, control.camera.name, request_id)) is None:
                 raise
             return make_view(request, stored)
         has_changed = after_version is not None and record.version > after_version
         if wait_s > 0 and not record.state.is_final and not has_changed:
-            record = await waiter_registry.wait(request_queue, record, timeout_s=wait_s, after_version=after_version)
+            record = await waiters.wait(request_queue, record, timeout_s=wait_s, after_version=after_version)
         return make_view(request, record)
 
     @router.get(
@@ -205,22 +199,15 @@ def request_routes(
         """Stream every change, from acceptance to the end; the stream ends with the request."""
         record = await request_queue.read(request_id)
         subscription = contextlib.ExitStack()
-        changed = subscription.enter_context(waiter_registry.subscribe(record.request_id))
+        changed = subscription.enter_context(waiters.subscribe(record.request_id))
         return StreamingResponse(
-            _stream_changes(request_queue, waiter_registry, record.request_id, changed, subscription),
+            _stream_changes(request_queue, waiters, record.request_id, changed, subscription),
             media_type="text/event-stream",
             headers={"Cache-Control": "no-store", "X-Accel-Buffering": "no"},
         )
 
-    @router.delete(
-        "/api/requests/{request_id}",
-        summary="Cancel a request",
-        status_code=202,
-        response_model=RequestView,
-    )
-    async def cancel_request(
-        request: Request, request_id: RequestId, principal: Annotated[Principal, Depends(access.may_change)]
-    ) -> Any:
+    @router.delete("/api/requests/{request_id}", summary="Cancel a request", status_code=202)
+    async def cancel_request(request: Request, request_id: RequestId, principal: Author) -> RequestView:
         """Cancel the request, which removes its jobs that have not started. An ended request does not change."""
         return make_view(
             request, await cancel_and_wait(request_queue, await request_queue.read(request_id), by=principal.name)

@@ -4,25 +4,22 @@ import asyncio
 from datetime import UTC, datetime
 from typing import Annotated, Literal
 
-from fastapi import APIRouter, Depends, Path
+from fastapi import APIRouter, Path
 from pydantic import BaseModel, Field
 
 from payloads.verdict.grades import Judgement, LimitedQuantity
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import Author
 from rapid.board.dispatch.models import EventKind
 from rapid.display.api.nightlog import name_observer
 from rapid.display.api.routes import DayObs
 from rapid.display.live.archive import NightArchive
-from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_hindsight
-from rapid.display.settings import DisplaySettings
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.reports.limit_trials import GENEROUS_LIMITS, LimitTrial, LimitTrials
 from rapid.stores.nightlog.models import MAX_TEXT_LENGTH
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.observer_limits import ObserverLimit, ObserverLimitStore
-from rapid.stores.results.store import ResultsStore
 
 Ids = Annotated[list[Annotated[int, Field(gt=0, le=2**53)]], Field(min_length=1, max_length=20_000)]
 Limit = Annotated[float, Field(ge=1e-4, le=1e6, description="In the unit of the check; the FWHM is at the zenith.")]
@@ -65,14 +62,12 @@ class NightLimits(BaseModel):
     suggestion: LimitTrial | None = Field(description="A limit that explains the overrides. It does not apply.")
 
 
-def review_routes(
-    settings: DisplaySettings, archive: NightArchive, reader: EventReader, results: ResultsStore, access: Access
-) -> APIRouter:
+def review_routes(archive: NightArchive) -> APIRouter:
     """Return the routes of the review."""
+    reader, results, settings = archive.reader, archive.reader.results, archive.reader.settings
     router = APIRouter(prefix="/api/nights/{day_obs}", tags=["night log"])
     camera, log, limits = archive.camera.name, NightLog(results.engine), ObserverLimitStore(results.engine)
     trials = LimitTrials(results, camera, run=settings.run, requirements=settings.requirements)
-    may_change = Depends(access.may_change)
 
     async def announce(what: str, day_obs: int) -> None:
         await reader.announce(EventKind.LOG_CHANGED, "log", {"what": what, "day_obs": day_obs})
@@ -82,7 +77,7 @@ def review_routes(
         await announce("limit", day_obs)
 
     @router.post("/grades", status_code=201, summary="Grade several exposures")
-    async def grade(day_obs: DayObs, request: GradeRequest, user: Annotated[Principal, may_change]) -> LogEntryIds:
+    async def grade(day_obs: DayObs, request: GradeRequest, user: Author) -> LogEntryIds:
         """Write an entry for each exposure into the night log. Send the response to `retractions` to undo this."""
         marks = {row.exposure_id: row.headline.mark.value for row in (await archive.night(day_obs)).exposures}
         if unknown := set(request.exposure_ids) - marks.keys():
@@ -97,7 +92,7 @@ def review_routes(
         return LogEntryIds(entry_ids=entry_ids)
 
     @router.post("/retractions", status_code=204, summary="Retract several entries")
-    async def retract(day_obs: DayObs, request: LogEntryIds, user: Annotated[Principal, may_change]) -> None:
+    async def retract(day_obs: DayObs, request: LogEntryIds, user: Author) -> None:
         """Retract entries of the night log, so that earlier grades count again. They stay in the history."""
         await asyncio.to_thread(
             log.retract_all, camera, request.entry_ids, by=name_observer(user), now=datetime.now(UTC)
@@ -118,16 +113,14 @@ def review_routes(
         return await reader.query_results(lambda: trials.try_limit(day_obs, requirement, limit))
 
     @router.post("/limits", status_code=204, summary="Accept a limit")
-    async def accept(day_obs: DayObs, request: LimitRequest, user: Annotated[Principal, may_change]) -> None:
+    async def accept(day_obs: DayObs, request: LimitRequest, user: Author) -> None:
         """Apply a limit to this night and to all later ones. An exposure beyond it is Bad."""
         author, now = name_observer(user), datetime.now(UTC)
         await asyncio.to_thread(limits.accept, camera, day_obs, *request.check(), author=author, now=now)
         await announce_limit(day_obs)
 
     @router.delete("/limits/{limit_id}", status_code=204, summary="Remove a limit")
-    async def remove(
-        day_obs: DayObs, limit_id: Annotated[int, Path(gt=0, le=2**53)], user: Annotated[Principal, may_change]
-    ) -> None:
+    async def remove(day_obs: DayObs, limit_id: Annotated[int, Path(gt=0, le=2**53)], user: Author) -> None:
         """Remove an accepted limit from all nights."""
         await asyncio.to_thread(limits.remove, camera, limit_id, by=name_observer(user), now=datetime.now(UTC))
         await announce_limit(day_obs)

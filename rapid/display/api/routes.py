@@ -18,7 +18,7 @@ from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
 from rapid.display.api.night_csv import night_as_csv
 from rapid.display.live.archive import NightArchive
-from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent, heartbeat
+from rapid.display.live.broadcast import ServerSentEvent, heartbeat
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.models import (
@@ -31,11 +31,9 @@ from rapid.display.models import (
     NowView,
     VerdictView,
 )
-from rapid.display.settings import DisplaySettings
 from rapid.reports.rollup import roll_up
 from rapid.stores.nightlog.night import grade_night
 from rapid.stores.nightlog.store import NightLog
-from rapid.stores.results.store import ResultsStore
 
 DayObs = Annotated[
     int,
@@ -46,14 +44,9 @@ ExposureId = Annotated[int, Path(gt=0, le=MAX_EXPOSURE_ID, description="day_obs 
 DetectorId = Annotated[int, Path(ge=0, le=100_000, description="Detector, by number or name."), AS_DETECTOR]
 
 
-def api_routes(
-    settings: DisplaySettings,
-    archive: NightArchive,
-    reader: EventReader,
-    broadcaster: EventBroadcaster,
-    results: ResultsStore,
-) -> APIRouter:
+def api_routes(archive: NightArchive) -> APIRouter:
     """Return the routes below ``/api``, and the health checks."""
+    reader, results, broadcaster = archive.reader, archive.reader.results, archive.reader.broadcaster
     router = APIRouter()
 
     @router.get("/api/camera", tags=["cameras"], summary="The camera's layout and metrics")
@@ -118,7 +111,7 @@ def api_routes(
     async def rollup(day_obs: DayObs) -> NightRollup:
         """Return counts by type and filter, missing results with reasons, and the distribution of the main metrics."""
         summaries = await read_night_summaries(reader, day_obs)
-        return await asyncio.to_thread(roll_up, archive.camera.name, day_obs, summaries, run=settings.run)
+        return await asyncio.to_thread(roll_up, archive.camera.name, day_obs, summaries, run=reader.settings.run)
 
     @router.get("/api/nights/{day_obs}/last-hour", tags=["exposures"], summary="What changed in the last hour")
     async def last_hour(day_obs: DayObs) -> LastHour | None:
@@ -159,7 +152,7 @@ def api_routes(
                 {"Retry-After": "30", "Connection": "close"},  # each open connection uses a file descriptor
             )
         return StreamingResponse(
-            _stream_events(settings, reader, broadcaster, last_event_id or after),
+            _stream_events(reader, last_event_id or after),
             media_type="text/event-stream",
             headers={"Cache-Control": "no-store", "X-Accel-Buffering": "no"},
         )
@@ -179,10 +172,8 @@ def api_routes(
     return router
 
 
-async def _stream_events(
-    settings: DisplaySettings, reader: EventReader, broadcaster: EventBroadcaster, after: str | None
-) -> AsyncIterator[bytes]:
-    with broadcaster.subscribe(after, is_anonymous=is_anonymous_request()) as subscriber:
+async def _stream_events(reader: EventReader, after: str | None) -> AsyncIterator[bytes]:
+    with reader.broadcaster.subscribe(after, is_anonymous=is_anonymous_request()) as subscriber:
         # Send the first bytes at once, so that the browser knows that it is connected.
         backend_states = [backend.model_dump(mode="json") for backend in reader.backend_health]
         last_image_json = None if (last_image := reader.last_image) is None else last_image.model_dump(mode="json")
@@ -190,5 +181,5 @@ async def _stream_events(
             ServerSentEvent.make("sources", {"sources": backend_states, "last": last_image_json}).frame + heartbeat()
         )
         yield b"retry: 1000\n\n" + initial_events
-        async for frame in subscriber.frames(heartbeat_s=settings.heartbeat_s):
+        async for frame in subscriber.frames(heartbeat_s=reader.settings.heartbeat_s):
             yield frame

@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Annotated, Any
 
-import sqlalchemy as sa
 from fastapi import APIRouter, Depends, Path, Query
 from pydantic import AfterValidator, BaseModel, BeforeValidator, Field
 
@@ -18,13 +17,14 @@ from payloads.trend.models import (
     SeriesHistory,
     SeriesSummary,
 )
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import Author
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.identifier_parsing import find_detector, parse_day
 from rapid.definitions.metrics import check_metric
-from rapid.display.api.query_checks import check_day, check_days, check_detector
+from rapid.display.api.query_checks import check_detector
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
+from rapid.errors import BadRequestError
 from rapid.stores.trends.alarms import MAX_REASON_LENGTH, AlarmStore
 from rapid.stores.trends.events import EventStore
 from rapid.stores.trends.store import TrendStore
@@ -54,9 +54,8 @@ class TrendSelection:
     last_day: LastDay = 99991231
 
     def __post_init__(self) -> None:
-        check_day("first_day", self.first_day)
-        check_day("last_day", self.last_day)
-        check_days(self.first_day, self.last_day)
+        if self.first_day > self.last_day:
+            raise BadRequestError("first_day", f"{self.first_day} is after last_day, {self.last_day}")
 
 
 TrendSelectionQuery = Annotated[TrendSelection, Depends()]
@@ -118,10 +117,10 @@ class DriftMapView(BaseModel):
     detectors: dict[int, DetectorDrift]
 
 
-def trend_routes(access: Access, engine: sa.Engine, reader: EventReader) -> APIRouter:
+def trend_routes(reader: EventReader) -> APIRouter:
     """Return the routes below ``/api/trends``."""
     router = APIRouter(tags=["trends"])
-    camera = reader.camera
+    camera, engine = reader.camera, reader.results.engine
     store, alarm_store, event_store = TrendStore(engine), AlarmStore(engine), EventStore(engine)
 
     @router.get("/api/trends/metrics", summary="All metrics with trends")
@@ -215,17 +214,10 @@ def trend_routes(access: Access, engine: sa.Engine, reader: EventReader) -> APIR
         return (await reader.query_results(lambda: alarm_store.get(camera.name, alarm_id))).document()
 
     @router.post("/api/trends/alarms/{alarm_id}/acknowledge", summary="Acknowledge an alarm")
-    async def acknowledge(
-        alarm_id: AlarmId, request: AcknowledgeRequest, user: Annotated[Principal, Depends(access.may_change)]
-    ) -> dict[str, Any]:
+    async def acknowledge(alarm_id: AlarmId, request: AcknowledgeRequest, user: Author) -> dict[str, Any]:
         """Acknowledge an alarm. This closes it, and records the user and the reason."""
         acknowledged_alarm = await asyncio.to_thread(
-            alarm_store.acknowledge,
-            camera.name,
-            alarm_id,
-            by=user.name,
-            reason=request.reason,
-            now=datetime.now(UTC),
+            alarm_store.acknowledge, camera.name, alarm_id, by=user.name, reason=request.reason, now=datetime.now(UTC)
         )
         return acknowledged_alarm.document()
 

@@ -281,17 +281,9 @@ def make_job_document(record: RequestRecord, base_url: str) -> dict[str, Any]:
     }
 
 
-def uws_routes(
-    request_queue: AsyncRequestQueue,
-    instrument: str,
-    access: Access,
-    *,
-    waiters: WaitingClients | None = None,
-    registry: PipelineRegistry | None = None,
-) -> APIRouter:
+def uws_routes(request_queue: AsyncRequestQueue, instrument: str, access: Access, waiters: WaitingClients) -> APIRouter:
     """Return ``PUT /job``, ``GET /job/{id}`` and ``DELETE /job/{id}``."""
     router = APIRouter(tags=["OCPS"])
-    waiter_registry = waiters or WaitingClients()
     # The id has no pattern, so that the id of a job on another UWS server gives 404 (not found) and not 422.
     job_id = Annotated[str, PathParameter(max_length=1000, description="Id from the response to PUT.")]
 
@@ -316,7 +308,7 @@ def uws_routes(
                 )
                 job = _read_body(document)
                 echoed_values = _select_echoed_values(job)
-                spec, echoed_values = await asyncio.to_thread(read_job, job, instrument=instrument, registry=registry)
+                spec, echoed_values = await asyncio.to_thread(read_job, job, instrument=instrument)
                 record = await post_and_wait(
                     request_queue, spec, by=principal.name, source="uws", outside=echoed_values
                 )
@@ -342,7 +334,7 @@ def uws_routes(
         """Return the job."""
         record = await _read_record(request_queue, request_id)
         if wait > 0 and not record.state.is_final:
-            record = await waiter_registry.wait(request_queue, record, timeout_s=wait)
+            record = await waiters.wait(request_queue, record, timeout_s=wait)
         return make_job_response(request, record)
 
     @router.delete("/job/{request_id}", summary="Abort a job")

@@ -4,18 +4,11 @@ The sky background is estimated on the same coarse mesh as for the mosaic, from 
 is applied. Pixel values therefore do not jump when a user zooms in from the mosaic to the full-resolution image.
 """
 
-from typing import TYPE_CHECKING
-
 import numpy as np
 from numpy.typing import NDArray
 
 from payloads.focal_plane.binned_images import sky_mesh
-from rapid.base.runtime.lazy_modules import lazy_module
-
-if TYPE_CHECKING:
-    import cv2
-else:
-    cv2 = lazy_module("cv2")
+from rapid.base.runtime.lazy_opencv import cv2
 
 
 def calibrate(pixels: NDArray[np.float32], binned: NDArray[np.float32], *, factor: float = 1.0) -> NDArray[np.float32]:

@@ -21,7 +21,6 @@ from rapid.definitions.exposure.models import RawWcs
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.images.models import MissingRawError
 from rapid.display.live.archive import NightArchive
-from rapid.display.live.reader import EventReader
 from rapid.display.models import ExposureView
 from rapid.errors import NotFoundError, RapidError, StoreError
 from rapid.outside.arrival.compressed_copies import compressed_uris
@@ -31,7 +30,6 @@ from rapid.outside.arrival.source import open_source
 from rapid.stores.products.s3 import is_s3_uri
 from rapid.stores.products.store import url_to_path
 from rapid.stores.results.models import DetectorResult, DetectorState, Scalar
-from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
 
@@ -111,22 +109,13 @@ class DetectorInputFinder:
         Lists the raw files on disk or in a bucket, for those that the job queue no longer has. None if not configured.
     """
 
-    def __init__(
-        self,
-        archive: NightArchive,
-        *,
-        reader: EventReader,
-        results: ResultsStore,
-        listing: Listing | None,
-        run: str,
-    ) -> None:
+    def __init__(self, archive: NightArchive, listing: Listing | None) -> None:
         self._archive = archive
         self._camera = archive.camera
-        self._reader = reader
-        self._results = results
+        self._reader = archive.reader
+        self._results = archive.reader.results
         self._raw_listing = listing
-        self._run = run
-        self._locator = RawLocator(self._camera, results)
+        self._locator = RawLocator(self._camera, self._results)
         self._unprocessed_inputs: LruCache[int, tuple[float, dict[int, DetectorInput]]] = LruCache(MAX_CACHED_EXPOSURES)
         self._listed_uris: LruCache[int, tuple[float, Mapping[int, str]]] = LruCache(MAX_CACHED_EXPOSURES)
         self._listing_task: asyncio.Task[None] | None = None
@@ -251,7 +240,7 @@ class DetectorInputFinder:
         uris: dict[int, str] = {}
         try:
             for pipeline in pipelines:
-                key = BatchKey(run=self._run, exposure_id=exposure_id, pipeline=pipeline)
+                key = BatchKey(run=self._reader.settings.run, exposure_id=exposure_id, pipeline=pipeline)
                 uris |= await self._reader.query_redis(self._reader.job_queue.raws(key))
         except StoreError:
             pass  # The page reports the outage, and the listing finds the same raws.

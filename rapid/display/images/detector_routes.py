@@ -1,7 +1,6 @@
 """HTTP routes for a whole detector: the FITS headers of its raw file, and a preview of its image."""
 
 import asyncio
-from typing import TYPE_CHECKING
 
 import numpy as np
 from fastapi import APIRouter, Response
@@ -11,7 +10,7 @@ from pydantic import Field
 from payloads.focal_plane.binned_images import read_binned
 from payloads.focal_plane.mosaic import orient_for_display, to_jpeg
 from payloads.focal_plane.stretch import choose_stretch
-from rapid.base.runtime.lazy_modules import lazy_module
+from rapid.base.runtime.lazy_opencv import cv2
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.fits_header import scan
@@ -19,16 +18,12 @@ from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.api.routes import DetectorId, ExposureId
 from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ProcessingStage
+from rapid.display.images.responses import JpegResponse
 from rapid.display.images.routes import PipelineName
 from rapid.display.live.single_flight import SingleFlightCache
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import NotFoundError, RawError
 from rapid.outside.arrival.source import read_raw
-
-if TYPE_CHECKING:
-    import cv2
-else:
-    cv2 = lazy_module("cv2")
 
 FITS_CARD_BYTES, FITS_BLOCK_BYTES = 80, 2880
 PREVIEW_SIDE_PX = 1400
@@ -95,12 +90,7 @@ def detector_routes(image_service: ImageService) -> APIRouter:
         async with read_lock:
             return await asyncio.to_thread(read_headers, detector_input.raw_uri)
 
-    @router.get(
-        "/preview.jpg",
-        summary="A detector's image, at most 1400 pixels wide",
-        response_class=Response,
-        responses={200: {"content": {"image/jpeg": {}}}},
-    )
+    @router.get("/preview.jpg", summary="A detector's image, at most 1400 pixels wide", response_class=JpegResponse)
     async def preview(exposure_id: ExposureId, detector: DetectorId) -> Response:
         """Return the image after instrument signature removal. It is sharper than the mosaic, which is binned 8 x 8."""
         detector_input = await image_service.input_finder.get(exposure_id, detector)
@@ -114,17 +104,9 @@ def detector_routes(image_service: ImageService) -> APIRouter:
                 )
             )
 
-        return Response(
-            await preview_cache.get((exposure_id, detector), make_jpeg, version=detector_input.version),
-            media_type="image/jpeg",
-        )
+        return JpegResponse(await preview_cache.get((exposure_id, detector), make_jpeg, version=detector_input.version))
 
-    @router.get(
-        "/master.jpg",
-        summary="The binned image of a master calib",
-        response_class=Response,
-        responses={200: {"content": {"image/jpeg": {}}}},
-    )
+    @router.get("/master.jpg", summary="The binned image of a master calib", response_class=JpegResponse)
     async def master(exposure_id: ExposureId, detector: DetectorId, pipeline: PipelineName = None) -> Response:
         """Return the master that was built with this exposure as its newest input. ``pipeline`` selects the build."""
         results = await image_service.archive.results(exposure_id, detector=detector)
@@ -142,6 +124,6 @@ def detector_routes(image_service: ImageService) -> APIRouter:
             pixels = read_binned(image_service.products.get(keys[0]))
             return draw_preview(pixels, image_service.camera.by_id[detector], is_sky=False)
 
-        return Response(await asyncio.to_thread(draw), media_type="image/jpeg")
+        return JpegResponse(await asyncio.to_thread(draw))
 
     return router

@@ -29,11 +29,8 @@ from rapid.display.images.pyramids import Pyramids
 from rapid.display.images.value_tiles import cut_tile
 from rapid.display.images.wcs import fit_to_stars, make_header_wcs
 from rapid.display.live.archive import NightArchive
-from rapid.display.live.reader import EventReader
 from rapid.display.models import ExposureView
-from rapid.display.settings import DisplaySettings
 from rapid.errors import NotFoundError
-from rapid.stores.products.store import ProductsStore
 
 MAX_TILE_BYTES = 24_000_000
 """Size of the cache of binned tiles: about 20 views of the whole LSSTCam, each of which takes 200 MB of reads to make."""
@@ -44,24 +41,14 @@ MAX_CACHED_FLUX_SCALES = 16
 class ImageService:
     """Provides the images, tiles, star tables and sky coordinates of one camera's exposures."""
 
-    def __init__(
-        self,
-        settings: DisplaySettings,
-        archive: NightArchive,
-        *,
-        reader: EventReader,
-        input_finder: DetectorInputFinder,
-        products: ProductsStore,
-        image_cache: ImageCache,
-    ) -> None:
-        self.settings = settings
+    def __init__(self, archive: NightArchive, input_finder: DetectorInputFinder, image_cache: ImageCache) -> None:
+        self.settings = archive.reader.settings
         self.archive = archive
         self.camera = archive.camera
         self.input_finder = input_finder
         self.image_cache = image_cache
-        self.pyramids = Pyramids(products, self.camera)
-        self._reader = reader
-        self.products = products
+        self.products = archive.reader.products
+        self.pyramids = Pyramids(self.products, self.camera)
         self._tiles: OrderedDict[tuple[ImageTask, int, int, int], bytes] = OrderedDict()
         self._n_tile_bytes = 0
         self._flux_scales: LruCache[tuple[int, str], FluxScale] = LruCache(MAX_CACHED_FLUX_SCALES)
@@ -91,7 +78,9 @@ class ImageService:
         if stage.is_calibrated:
             key = (detector_input.exposure, detector_input.pipeline)
             # Cache the scale of past nights, because each tile would otherwise read all results of its exposure.
-            cached = None if detector_input.exposure in self._reader.night.exposures else self._flux_scales.get(key)
+            cached = (
+                None if detector_input.exposure in self.archive.reader.night.exposures else self._flux_scales.get(key)
+            )
             scale = cached or await self.flux_scale(
                 await self.archive.exposure(detector_input.exposure), detector_input.pipeline
             )

@@ -5,19 +5,17 @@ It does not move the telescope.
 
 import asyncio
 from datetime import UTC, datetime
-from typing import Annotated
 
-from fastapi import APIRouter, Depends
+from fastapi import APIRouter
 from pydantic import BaseModel, ConfigDict, Field
 
 from payloads.astrometry.matching import project
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import Author
 from rapid.board.dispatch.marked_positions import POSITION_KEY, MarkedPosition
 from rapid.board.dispatch.models import EventKind
 from rapid.display.api.routes import DetectorId, ExposureId
 from rapid.display.images.image_service import ImageService
 from rapid.display.images.wcs import compute_aim_position_deg
-from rapid.display.live.reader import EventReader
 from rapid.errors import BadRequestError
 
 
@@ -30,10 +28,10 @@ class Pixel(BaseModel):
     y: float = Field(description="Row [px].")
 
 
-def position_routes(access: Access, image_service: ImageService, reader: EventReader) -> APIRouter:
+def position_routes(image_service: ImageService) -> APIRouter:
     """Return the route for marked positions."""
     router = APIRouter(tags=["pictures"])
-    camera = image_service.camera
+    camera, reader = image_service.camera, image_service.archive.reader
 
     @router.post(
         "/api/exposures/{exposure_id}/detectors/{detector}/places", summary="Send a position to waiting scripts"
@@ -42,7 +40,7 @@ def position_routes(access: Access, image_service: ImageService, reader: EventRe
         exposure_id: ExposureId,
         detector: DetectorId,
         pixel: Pixel,
-        user: Annotated[Principal, Depends(access.may_change)],
+        user: Author,
     ) -> MarkedPosition:
         """Send a position to the scripts waiting in `RapidClient.next_position`, and to its exposure's open pages."""
         detector_input = await image_service.input_finder.get(exposure_id, detector)

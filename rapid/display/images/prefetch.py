@@ -7,8 +7,6 @@ import structlog
 
 from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ProcessingStage
-from rapid.display.live.broadcast import EventBroadcaster
-from rapid.display.live.reader import EventReader
 from rapid.errors import RapidError
 
 log = structlog.get_logger()
@@ -24,10 +22,9 @@ class ImagePrefetcher:
     The child process that makes images starts earlier: as soon as any page is open and the newest exposure has a mosaic.
     """
 
-    def __init__(self, image_service: ImageService, reader: EventReader, broadcaster: EventBroadcaster) -> None:
+    def __init__(self, image_service: ImageService) -> None:
         self._image_service = image_service
-        self._reader = reader
-        self._broadcaster = broadcaster
+        self._reader = image_service.archive.reader
         self._prefetch_until_s = 0.0
 
     def note_viewer_opened(self) -> None:
@@ -48,7 +45,7 @@ class ImagePrefetcher:
             elif (
                 newest_exposure_id is not None
                 and not is_process_started
-                and self._broadcaster.n_browsers
+                and self._reader.broadcaster.n_browsers
                 and self._has_mosaic(newest_exposure_id)
             ):
                 await self._image_service.image_cache.start()

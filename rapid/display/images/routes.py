@@ -2,7 +2,7 @@
 
 import asyncio
 import re
-from typing import TYPE_CHECKING, Annotated
+from typing import Annotated
 
 import numpy as np
 from fastapi import APIRouter, Path, Query
@@ -11,19 +11,16 @@ from starlette.responses import Response
 from payloads.focal_plane.mosaic import orient_for_display, to_jpeg
 from payloads.focal_plane.pyramid import TILE_JPEG_QUALITY, TILE_PX, PyramidInfo
 from payloads.focal_plane.stretch import Curve, Stretch
-from rapid.base.runtime.lazy_modules import lazy_module
+from rapid.base.runtime.lazy_opencv import cv2
 from rapid.definitions.camera.models import Detector
 from rapid.display.api.routes import DetectorId, ExposureId
 from rapid.display.images.image_cache import CachedImage
 from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ImageResponse, ImageView, PixelsView, ProcessingStage, make_amp_areas
+from rapid.display.images.responses import JpegResponse
+from rapid.documents import from_attributes
 from rapid.errors import NotFoundError
 from rapid.stores.results.models import DetectorResult
-
-if TYPE_CHECKING:
-    import cv2
-else:
-    cv2 = lazy_module("cv2")
 
 BINNING_FACTORS = (1, 2, 4)
 """The binning factors at which a detector's tiles are served. Coarser tiles come from the mosaic."""
@@ -58,18 +55,14 @@ def image_routes(image_service: ImageService) -> APIRouter:
     @router.get(
         "/tiles/{key:path}/{scale}/{column}/{row}",
         summary="A tile of a mosaic",
-        response_class=Response,
-        responses={200: {"content": {"image/jpeg": {}}}, 204: {"description": "No detector there"}},
+        response_class=JpegResponse,
+        responses={204: {"description": "No detector there"}},
     )
     async def tile(key: str, scale: Scale, column: TileIndex, row: TileIndex) -> Response:
         """Return a tile as a JPEG; columns and rows count from the upper left."""
         data = await asyncio.to_thread(pyramids.tile, key, scale, column, row)
         headers = {"Cache-Control": IMMUTABLE_CACHE_CONTROL}
-        return (
-            Response(status_code=204, headers=headers)
-            if data is None
-            else Response(data, media_type="image/jpeg", headers=headers)
-        )
+        return Response(status_code=204, headers=headers) if data is None else JpegResponse(data, headers=headers)
 
     @router.get("/api/exposures/{exposure_id}/detectors/{detector}/image", summary="A detector at full resolution")
     async def image(
@@ -93,7 +86,9 @@ def image_routes(image_service: ImageService) -> APIRouter:
         detector_definition = await asyncio.to_thread(lambda: image_service.get_detector_definition(detector_input))
         cached_image = await image_service.image_cache.get(task)
         height, width = cached_image.pixels.shape[:: -1 if detector_definition.n_quarter % 2 else 1]
-        return ImageView(
+        return from_attributes(
+            ImageView,
+            cached_image.metadata,
             exposure_id=exposure_id,
             detector=detector,
             name=detector_definition.name,
@@ -103,29 +98,20 @@ def image_routes(image_service: ImageService) -> APIRouter:
             n_quarter=detector_definition.n_quarter,
             tile_px=TILE_PX,
             scales=list(BINNING_FACTORS),
-            stretch=cached_image.metadata.stretch,
-            median=cached_image.metadata.median,
-            noise=cached_image.metadata.noise,
-            unit=cached_image.metadata.unit,
             is_calibrated=correction.is_calibrated,
-            applied=cached_image.metadata.applied,
-            calibs=cached_image.metadata.calibs,
             notes=cached_image.metadata.notes
             + (
                 _describe_differences(detector_input.result, cached_image.metadata)
                 if detector_input.result and correction.has_stored_binned_image
                 else []
             ),
-            took_s=cached_image.metadata.took_s,
             amps=make_amp_areas(detector_definition, detector_input.amps or cached_image.metadata.amps),
-            segments=cached_image.metadata.segments,
         )
 
     @router.get(
         "/api/images/{image_id}/{detector}/{scale}/{column}/{row}",
         summary="A tile of a detector's image",
-        response_class=Response,
-        responses={200: {"content": {"image/jpeg": {}}}},
+        response_class=JpegResponse,
     )
     async def image_tile(
         image_id: str,
@@ -155,7 +141,7 @@ def image_routes(image_service: ImageService) -> APIRouter:
         data = await asyncio.to_thread(
             lambda: _draw_tile(cached_image, detector_definition, scale, column, row, stretch)
         )
-        return Response(data, media_type="image/jpeg", headers={"Cache-Control": IMMUTABLE_CACHE_CONTROL})
+        return JpegResponse(data, headers={"Cache-Control": IMMUTABLE_CACHE_CONTROL})
 
     @router.get("/api/images/{image_id}/pixels", summary="Values of some pixels")
     async def pixels(

@@ -8,17 +8,11 @@ separated, and the fifth is the mask. Row 0 is at the bottom. Unbinned tiles are
 import math
 import struct
 import zlib
-from typing import TYPE_CHECKING
 
 import numpy as np
 from numpy.typing import NDArray
 
-from rapid.base.runtime.lazy_modules import lazy_module
-
-if TYPE_CHECKING:
-    import cv2
-else:
-    cv2 = lazy_module("cv2")
+from rapid.base.runtime.lazy_opencv import cv2
 
 TILE_PX = 256
 """Side of a tile: small enough that the pixels around a star load without a noticeable delay."""

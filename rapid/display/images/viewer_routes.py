@@ -24,6 +24,7 @@ from rapid.display.images.models import (
 from rapid.display.images.prefetch import ImagePrefetcher
 from rapid.display.images.routes import PipelineName, Scale, TileIndex
 from rapid.display.images.wcs import compute_aim_position_deg, fit_tangent_plane_wcs
+from rapid.documents import from_attributes
 from rapid.errors import NotFoundError
 from rapid.stores.results.models import DetectorState
 
@@ -59,8 +60,9 @@ def viewer_routes(image_service: ImageService, prefetcher: ImagePrefetcher) -> A
 
         def describe_detector(detector_input: DetectorInput) -> ViewerDetector:
             detector = image_service.get_detector_definition(detector_input)
-            return ViewerDetector(
-                **detector.model_dump(include=set(ViewerDetector.model_fields)),
+            return from_attributes(
+                ViewerDetector,
+                detector,
                 pipeline=detector_input.pipeline,
                 is_angle_known=is_angle_known or detector_input.has_catalogue_match,
                 sky_note=detector_input.metrics.get("plate_solver_note"),

@@ -9,7 +9,6 @@ from typing import Any
 
 from payloads.verdict.verdict import Judgement
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.metrics import is_text_metric
 from rapid.display.expired_products import prune_exposure
@@ -30,14 +29,11 @@ from rapid.display.models import (
     NowView,
     VerdictView,
 )
-from rapid.display.settings import DisplaySettings
 from rapid.errors import NotFoundError, StoreError
 from rapid.stores.nightlog.hindsight import Hindsight
 from rapid.stores.products.naming import night_key
-from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord
 from rapid.stores.results.named_exposures import find_night_of_date
-from rapid.stores.results.store import ResultsStore
 
 ROWS_PER_YIELD = 10
 """Number of table rows made before yielding to the event loop. They take a few milliseconds."""
@@ -49,40 +45,31 @@ MAX_CACHED_NIGHTS = 4
 class NightArchive:
     """Provides nights and exposures to the pages and the JSON API, from memory or from the results store."""
 
-    def __init__(
-        self,
-        settings: DisplaySettings,
-        camera: Camera,
-        reader: EventReader,
-        results: ResultsStore,
-        products: ProductsStore,
-    ) -> None:
-        self._settings = settings
-        self._reader = reader
-        self._results = results
-        self._products = products
+    def __init__(self, reader: EventReader) -> None:
+        self.reader = reader
+        self._settings, self._results, self._products = reader.settings, reader.results, reader.products
         self._past_night_rows: LruCache[int, tuple[tuple[int, int, int], Hindsight, list[ExposureRow]]] = LruCache(
             MAX_CACHED_NIGHTS
         )
         self._live_responses, self._past_responses = SingleFlightCache(), SingleFlightCache()
-        self.camera = camera
-        self.camera_view = camera_view(camera, settings)
+        self.camera = reader.camera
+        self.camera_view = camera_view(reader.camera, reader.settings)
 
     def now(self) -> NowView:
         """Return the current state of the newest exposure."""
-        night = self._reader.night
+        night = self.reader.night
         newest = night.newest
         return NowView(
-            as_of=self._reader.last_event_id,
+            as_of=self.reader.last_event_id,
             server_time=datetime.now(UTC),
             camera=self.camera.name,
             day_obs=night.day_obs,
-            cadence_s=self._reader.cadence_s,
+            cadence_s=self.reader.cadence_s,
             headline=night.headline,
             problem=night.processing_problem,
             exposure=night.view(newest) if newest is not None else None,
-            last=self._reader.last_image,
-            sources=self._reader.backend_health,
+            last=self.reader.last_image,
+            sources=self.reader.backend_health,
         )
 
     async def now_without_expired(self) -> NowView:
@@ -98,9 +85,9 @@ class NightArchive:
 
     async def nights(self) -> list[NightCount]:
         """Return all nights, newest first. The count of the current night includes exposures that have no summary yet."""
-        stored_counts = await self._reader.query_results(lambda: self._results.nights(self.camera.name))
+        stored_counts = await self.reader.query_results(lambda: self._results.nights(self.camera.name))
         counts = dict(stored_counts)
-        night = self._reader.night
+        night = self.reader.night
         if night.day_obs is not None and night.exposures:
             n_readable = sum(NO_PIPELINE not in live_exposure.batches for live_exposure in night.exposures.values())
             counts[night.day_obs] = max(n_readable, counts.get(night.day_obs, 0))
@@ -109,10 +96,10 @@ class NightArchive:
     async def night(self, day_obs: int) -> NightView:
         """Return a night, newest exposure first; an unknown one is empty."""
         all_days = sorted(count.day_obs for count in await self.nights())
-        hindsight, live_night = await wait_for_hindsight(self._reader, day_obs), self._reader.night
+        hindsight, live_night = await wait_for_hindsight(self.reader, day_obs), self.reader.night
         is_live = day_obs == live_night.day_obs
         return NightView(
-            as_of=self._reader.last_event_id,
+            as_of=self.reader.last_event_id,
             day_obs=day_obs,
             is_live=is_live,
             previous=max((other_day for other_day in all_days if other_day < day_obs), default=None),
@@ -123,7 +110,7 @@ class NightArchive:
 
     async def find_meant_night(self, day: int) -> int | None:
         """Return the night before a day without exposures, if its files have that day's date; otherwise None."""
-        if day in {self._reader.night.day_obs, self.camera.day_obs_at(datetime.now(UTC))}:
+        if day in {self.reader.night.day_obs, self.camera.day_obs_at(datetime.now(UTC))}:
             return None
 
         def find() -> int | None:
@@ -131,7 +118,7 @@ class NightArchive:
             return None if has_exposures else find_night_of_date(self._results, self.camera.name, day)
 
         try:
-            return await self._reader.query_results(find)
+            return await self.reader.query_results(find)
         except StoreError:  # The page reports the outage.
             return None
 
@@ -153,11 +140,11 @@ class NightArchive:
 
     async def compressed_night(self, day_obs: int) -> bytes:
         """Return a night as gzipped JSON. Concurrent requests share one computation."""
-        live_night = self._reader.night
+        live_night = self.reader.night
         if day_obs != live_night.day_obs:
             return await self._past_responses.get(day_obs, lambda: self._compress_night(day_obs))
-        hindsight = await wait_for_hindsight(self._reader, day_obs)
-        version = (id(live_night), id(hindsight), self._reader.last_event_id, live_night.available_roles)
+        hindsight = await wait_for_hindsight(self.reader, day_obs)
+        version = (id(live_night), id(hindsight), self.reader.last_event_id, live_night.available_roles)
         return await self._live_responses.get(day_obs, lambda: self._compress_night(day_obs), version=version)
 
     async def _compress_night(self, day_obs: int) -> bytes:
@@ -188,11 +175,11 @@ class NightArchive:
         NotFoundError
             Raised if the exposure is neither in memory nor in the results store.
         """
-        live_night = self._reader.night
+        live_night = self.reader.night
         # The newest exposure has no later ones to be compared with, and must not wait.
         is_past = exposure_id != live_night.newest
         day_obs = exposure_id_to_day_obs(exposure_id)
-        hindsight = await wait_for_hindsight(self._reader, day_obs) if is_past else live_night.hindsight
+        hindsight = await wait_for_hindsight(self.reader, day_obs) if is_past else live_night.hindsight
         if exposure_id in live_night.exposures:
             view = live_night.view(exposure_id)
             if view.detectors and all(
@@ -202,7 +189,7 @@ class NightArchive:
             ):
                 return view
         summaries, results = await self.versions(exposure_id), await self.results(exposure_id)
-        night_from_store = LiveNight(self._reader.detector_names, day_obs=day_obs, camera=self._reader.camera)
+        night_from_store = LiveNight(self.reader.detector_names, day_obs=day_obs, camera=self.reader.camera)
         night_from_store.hindsight = hindsight
         for summary in summaries:
             night_from_store.put_summary(summary)
@@ -220,7 +207,7 @@ class NightArchive:
         """Return the verdict on an exposure, with explanations of its causes; raises `NotFoundError`."""
         view = await self.exposure(exposure_id)
         summary = next((candidate for candidate in view.summaries if candidate.pipeline == view.row.pipeline), None)
-        verdict = self._reader.hindsight.get_cached(view.row.day_obs).revise_one(summary).verdict if summary else None
+        verdict = self.reader.hindsight.get_cached(view.row.day_obs).revise_one(summary).verdict if summary else None
         return VerdictView(
             exposure_id=exposure_id,
             headline=view.row.headline,
@@ -236,36 +223,36 @@ class NightArchive:
 
     async def results(self, exposure_id: int, **selection: Any) -> list[DetectorResult]:
         """Return the stored results of an exposure; ``detector`` or ``pipeline`` selects some of them."""
-        return await self._reader.query_results(
+        return await self.reader.query_results(
             lambda: self._results.results(exposure_id, camera=self.camera.name, run=self._settings.run, **selection)
         )
 
     async def versions(self, exposure_id: int) -> list[ExposureSummary]:
         """Return every version of every summary of an exposure, newest first."""
-        summaries = await self._reader.query_results(
+        summaries = await self.reader.query_results(
             lambda: self._results.summary_versions(self.camera.name, exposure_id)
         )
         return [summary for summary in summaries if summary.run == self._settings.run]
 
     async def other_files(self) -> list[QuarantineRecord]:
         """Return files that are not raws of this camera (other cameras', calibrated or coadded images), newest first."""
-        return await self._reader.query_results(lambda: self._results.quarantined(self.camera.name, are_errors=False))
+        return await self.reader.query_results(lambda: self._results.quarantined(self.camera.name, are_errors=False))
 
     async def _read_past_rows(self, day_obs: int, hindsight: Hindsight) -> list[ExposureRow]:
         camera, run = self.camera.name, self._settings.run
-        night_version = await self._reader.query_results(
+        night_version = await self.reader.query_results(
             lambda: self._results.night_stamp(camera, day_obs=day_obs, run=run)
         )
         cached = self._past_night_rows.get(day_obs)
         if cached is not None and cached[0] == night_version and cached[1] is hindsight:
             return cached[2]
-        summaries = await self._reader.read_summaries(day_obs)
-        quarantined_raws = await self._reader.query_results(
+        summaries = await self.reader.read_summaries(day_obs)
+        quarantined_raws = await self.reader.query_results(
             lambda: self._results.quarantined(camera, limit=None, day_obs=day_obs, are_errors=True)
         )
 
         def make_rows() -> list[ExposureRow]:
-            night = LiveNight(self._reader.detector_names, day_obs=day_obs, camera=self._reader.camera)
+            night = LiveNight(self.reader.detector_names, day_obs=day_obs, camera=self.reader.camera)
             for summary in summaries:
                 night.put_summary(summary)
             night.put_quarantined(quarantined_raws)

@@ -84,9 +84,9 @@ def available_roles(
     )
 
 
-async def poll_available_roles(reader: EventReader, operations_store: ClusterOrderStore, *, every_s: float) -> None:
+async def poll_available_roles(reader: EventReader) -> None:
     """Poll the running roles and the announced visits, and pass them to the reader, until the task is cancelled."""
-    camera = reader.camera.name
+    camera, operations_store = reader.camera.name, ClusterOrderStore(reader.results.engine)
     grace_period = StartupGracePeriod()
     while True:
         try:
@@ -109,4 +109,4 @@ async def poll_available_roles(reader: EventReader, operations_store: ClusterOrd
             reader.set_announced_visits(make_schedule(visits, queue_now_ms=status.now_ms, now=datetime.now(UTC)))
         except StoreError:
             reader.set_available_roles(None)  # The page reports which backend is unavailable.
-        await asyncio.sleep(every_s)
+        await asyncio.sleep(reader.settings.heartbeat_s / 2)

@@ -13,6 +13,7 @@ from rapid.display.models import (
     MetricView,
 )
 from rapid.display.settings import DisplaySettings
+from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
 
 
@@ -21,20 +22,7 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
     positions = []
     for detector in camera.detectors:
         width_mm, height_mm = detector.focal_plane_size_mm
-        positions.append(
-            DetectorPosition(
-                id=detector.id,
-                name=detector.name,
-                raft=detector.raft,
-                slot=detector.slot,
-                purpose=detector.purpose.value,
-                physical_type=detector.physical_type,
-                x_mm=detector.x_mm,
-                y_mm=detector.y_mm,
-                width_mm=width_mm,
-                height_mm=height_mm,
-            )
-        )
+        positions.append(from_attributes(DetectorPosition, detector, width_mm=width_mm, height_mm=height_mm))
     focuser = camera.headers.focus
     view = CameraView(
         name=camera.name,

@@ -30,12 +30,10 @@ from rapid.display.live.night import LiveNight, ms_to_datetime
 from rapid.display.live.provisional_verdict import count_ccds_if_verdict_due, make_provisional_verdict
 from rapid.display.live.reader import EVENT_ID_EMPTY_STREAM, EVENT_ID_STORE_ONLY, EventReader
 from rapid.display.models import ExposureUpdate, LiveDetectorStatus
-from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
 from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.results.models import DetectorState
 from rapid.stores.results.newest import read_latest_summaries
-from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
 
@@ -102,14 +100,13 @@ class EventFollower:
         Called with the id of each changed request; with None if changes may have been missed.
     """
 
-    def __init__(
-        self,
-        settings: DisplaySettings,
-        reader: EventReader,
-        results: ResultsStore,
-        on_request: Callable[[str | None], None],
-    ) -> None:
-        self._settings, self._reader, self._results, self._on_request = settings, reader, results, on_request
+    def __init__(self, reader: EventReader, on_request: Callable[[str | None], None]) -> None:
+        self._settings, self._reader, self._results, self._on_request = (
+            reader.settings,
+            reader,
+            reader.results,
+            on_request,
+        )
         self._camera, self._job_queue, self._broadcaster = reader.camera, reader.job_queue, reader.broadcaster
         self._last_polled_s: LruCache[str, float] = LruCache(4 * N_RECENT_BATCHES)
 

@@ -4,7 +4,7 @@ The times come from the stored results and summaries. The exposure page draws th
 """
 
 from collections.abc import Iterable, Mapping
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 from enum import StrEnum
 from typing import Any
 
@@ -13,6 +13,7 @@ from pydantic import Field
 from rapid.board.publishing.status import SentRow
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
+from rapid.display.live.night import ms_to_datetime
 from rapid.documents import NoExtraFieldsModel
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 
@@ -170,15 +171,11 @@ def _make_gather_lane(summary: ExposureSummary, deliveries: Iterable[SentRow]) -
         Bar(
             kind=BarKind.PUBLISH,
             name=f"to {delivery.destination}",
-            begin=_ms_to_datetime(delivery.begin_ms),
-            end=_ms_to_datetime(delivery.end_ms),
+            begin=ms_to_datetime(delivery.begin_ms),
+            end=ms_to_datetime(delivery.end_ms),
         )
         for delivery in deliveries
         if (delivery.pipeline, delivery.version) == (summary.pipeline, summary.version)
         and delivery.end_ms >= delivery.begin_ms
     ]
     return Lane(name=f"gather {summary.pipeline} v{summary.version}", pipeline=summary.pipeline, bars=bars)
-
-
-def _ms_to_datetime(ms: int) -> datetime:
-    return datetime.fromtimestamp(ms / 1000, tz=UTC)

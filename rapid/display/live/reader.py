@@ -26,6 +26,7 @@ from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
 from rapid.stores.nightlog.hindsight import Hindsight, HindsightCache
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
+from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -43,12 +44,12 @@ MAX_ANONYMOUS_QUERIES = 4
 
 
 class EventReader:
-    """Holds the current night, and tells the browsers about its changes.
+    """Holds a camera's settings, stores and current night, and tells the browsers about its changes.
 
     Parameters
     ----------
-    job_queue, results
-        The job queue and the results store, from which the data is read.
+    job_queue, results, products
+        The job queue and the stores, from which the data is read.
     broadcaster
         Sends changes to the browsers.
     """
@@ -59,12 +60,14 @@ class EventReader:
         camera: Camera,
         job_queue: AsyncJobQueue,
         results: ResultsStore,
+        products: ProductsStore,
         broadcaster: EventBroadcaster,
     ) -> None:
-        self._settings = settings
+        self.settings = settings
         self.camera = camera
         self.job_queue = job_queue
-        self._results = results
+        self.results = results
+        self.products = products
         self.broadcaster = broadcaster
         self.detector_names = {detector.id: detector.name for detector in camera.detectors}
         self.night = LiveNight(self.detector_names, camera=self.camera)
@@ -91,7 +94,7 @@ class EventReader:
     def cadence_s(self) -> float:
         """Typical time between recent exposures, or the configured value if there are too few."""
         median_interval_s = self.night.median_interval_s
-        return max(median_interval_s, MIN_CADENCE_S) if median_interval_s is not None else self._settings.cadence_s
+        return max(median_interval_s, MIN_CADENCE_S) if median_interval_s is not None else self.settings.cadence_s
 
     @property
     def last_image(self) -> LastImage | None:
@@ -144,9 +147,9 @@ class EventReader:
 
     async def read_summaries(self, day_obs: int) -> list[ExposureSummary]:
         """Return the newest summaries of a night from the results store."""
-        run = self._settings.run
+        run = self.settings.run
         return await self.query_results(
-            lambda: load_compact_exposure_summaries(self._results, self.camera.name, day_obs, run=run)
+            lambda: load_compact_exposure_summaries(self.results, self.camera.name, day_obs, run=run)
         )
 
     def show_hindsight(self, hindsight: Hindsight) -> None:

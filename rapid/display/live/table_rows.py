@@ -26,12 +26,16 @@ from rapid.display.headline import (
 )
 from rapid.display.live.exposure_state import LiveBatch, LiveExposure
 from rapid.display.live.metric_catalogue import add_derived_metrics
-from rapid.display.models import CheckedValue, ExposureRow, ExposureState, MissingDetector
+from rapid.display.models import CheckedValue, ExposureRow, ExposureState, LiveDetectorStatus, MissingDetector
+from rapid.documents import from_attributes
 from rapid.stores.nightlog.hindsight import Hindsight
-from rapid.stores.results.models import DetectorState, ExposureSummary, Scalar
+from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, Scalar
 
 WAVEFRONT_PREFIX = "wavefront_"
 """Prefix of metrics from wavefront sensors."""
+
+
+DetectorStatuses = Mapping[int, LiveDetectorStatus | DetectorStatus]
 
 
 def make_row(
@@ -57,26 +61,20 @@ def make_row(
     main_batch = live_exposure.main_batch
     detector_statuses = main_batch.detector_statuses.values()
     header_values = main_batch.info
-    if main_batch.summary is not None and not main_batch.detector_statuses:
-        n_finished, n_expected = main_batch.summary.n_finished, main_batch.summary.n_expected
-        states = [status.state for status in main_batch.summary.detectors.values()]
-        n_failed, n_excluded = states.count(DetectorState.FAILED), states.count(DetectorState.EXCLUDED)
-    else:
-        states = [detector_status.state for detector_status in detector_statuses]
-        n_finished, n_failed = states.count(DetectorState.FINISHED), states.count(DetectorState.FAILED)
-        n_excluded = states.count(DetectorState.EXCLUDED)
-        n_expected = len(states) - n_excluded - states.count(DetectorState.SUPERSEDED)
     stored = main_batch.summary
+    # The statuses of older exposures are evicted from memory, and remain only in their summaries.
+    statuses: DetectorStatuses = main_batch.detector_statuses or (stored.detectors if stored else {})
+    states = [status.state for status in statuses.values()]
+    n_failed, n_excluded = states.count(DetectorState.FAILED), states.count(DetectorState.EXCLUDED)
+    if stored is not None and not main_batch.detector_statuses:
+        n_finished, n_expected = stored.n_finished, stored.n_expected
+    else:
+        n_finished = states.count(DetectorState.FINISHED)
+        n_expected = len(states) - n_excluded - states.count(DetectorState.SUPERSEDED)
     summary = hindsight.revise_one(stored) if hindsight and stored else stored
     state = get_exposure_state(main_batch, n_finished=n_finished, n_expected=n_expected)
-    missing_detectors = _list_missing_detectors(main_batch, detector_names)
-    names_not_read_out = (
-        list_ccds_not_read_out(
-            camera, main_batch.control, (detector_id for detector_id, _, _ in _list_detector_states(main_batch))
-        )
-        if camera is not None
-        else []
-    )
+    missing_detectors = _list_detectors(_select_missing(main_batch, statuses), detector_names)
+    names_not_read_out = [] if camera is None else list_ccds_not_read_out(camera, main_batch.control, statuses)
     missing_notes = describe_missing_detectors(
         names_not_read_out, ((detector.name, detector.state, detector.reason) for detector in missing_detectors)
     )
@@ -104,7 +102,10 @@ def make_row(
         else compute_medians(detector_status.metrics for detector_status in detector_statuses)
     )
     metadata = StoredMetadata(header_values)
-    return ExposureRow(
+    excluded = {number: status for number, status in statuses.items() if status.state is DetectorState.EXCLUDED}
+    return from_attributes(
+        ExposureRow,
+        metadata,
         exposure_id=live_exposure.exposure_id,
         day_obs=exposure_id_to_day_obs(live_exposure.exposure_id),
         seq_num=exposure_id_to_seq_num(live_exposure.exposure_id),
@@ -113,18 +114,9 @@ def make_row(
         place=time_order,
         image_type=main_batch.image_type,
         is_sky=is_on_sky(main_batch.image_type, header_values),
-        physical_filter=metadata.physical_filter,
-        object_name=metadata.object_name,
-        file_name=metadata.file_name,
         is_single_file=metadata.single_file_name is not None,
-        is_undated=metadata.is_undated,
-        program=metadata.program,
         begin=header_values.get("begin"),
         end=header_values.get("end"),
-        exposure_time_s=metadata.exposure_time_s,
-        airmass=metadata.airmass,
-        azimuth_deg=metadata.azimuth_deg,
-        elevation_deg=metadata.elevation_deg,
         zenith_deg=find_zenith_direction(header_values, camera) if camera is not None else None,
         focus_z_mm=as_finite_float(header_values.get("focus_z_mm")),
         headline=headline,
@@ -142,7 +134,7 @@ def make_row(
         rows_note=describe_measured_rows(summary_metrics.get("measured_fraction"), main_batch.control),
         not_read_out=names_not_read_out,
         missing=missing_detectors,
-        excluded=_list_excluded_detectors(main_batch, detector_names) if n_excluded else [],
+        excluded=_list_detectors(excluded, detector_names),
         n_excluded_amps=sum(len(amps) for amps in (header_values.get("excluded_amps") or {}).values()),
         metrics=_add_verdict_metrics(_collect_wavefront_metrics(live_exposure) | summary_metrics, summary),
         is_provisional=summary is None,
@@ -156,12 +148,7 @@ def make_row(
 
 def _collect_checked_values(summary: ExposureSummary | None) -> dict[str, CheckedValue]:
     checks = summary.verdict.checks if summary is not None and summary.verdict is not None else ()
-    return {
-        check.requirement: CheckedValue(
-            value=check.value, limit=check.limit, baseline=check.baseline, judgement=check.judgement
-        )
-        for check in checks
-    }
+    return {check.requirement: from_attributes(CheckedValue, check) for check in checks}
 
 
 def _compute_latency_s(live_exposure: LiveExposure) -> float | None:
@@ -222,44 +209,24 @@ def compute_medians(results: Iterable[Mapping[str, Scalar]]) -> dict[str, Scalar
     return {f"{key}_median": statistics.median(values) for key, values in columns.items()}
 
 
-def _list_detector_states(batch: LiveBatch) -> list[tuple[int, DetectorState, str | None]]:
-    """Return number, state and reason of every detector; from the summary if the statuses were evicted from memory."""
-    if batch.detector_statuses:
-        return sorted(
-            (detector_status.detector, detector_status.state, detector_status.reason)
-            for detector_status in batch.detector_statuses.values()
-        )
-    statuses = batch.summary.detectors if batch.summary is not None else {}
-    return sorted((detector_id, status.state, status.reason) for detector_id, status in statuses.items())
-
-
-def _make_missing_detector(
-    detector_id: int, state: DetectorState, reason: str | None, detector_names: Mapping[int, str]
-) -> MissingDetector:
-    return MissingDetector(
-        detector=detector_id,
-        name=detector_names.get(detector_id, f"detector {detector_id}"),
-        state=state,
-        reason=reason,
-    )
-
-
-def _list_excluded_detectors(batch: LiveBatch, detector_names: Mapping[int, str]) -> list[MissingDetector]:
+def _list_detectors(statuses: DetectorStatuses, names: Mapping[int, str]) -> list[MissingDetector]:
     return [
-        _make_missing_detector(detector_id, state, reason, detector_names)
-        for detector_id, state, reason in _list_detector_states(batch)
-        if state is DetectorState.EXCLUDED
+        from_attributes(
+            MissingDetector, statuses[number], detector=number, name=names.get(number, f"detector {number}")
+        )
+        for number in sorted(statuses)
     ]
 
 
-def _list_missing_detectors(batch: LiveBatch, detector_names: Mapping[int, str]) -> list[MissingDetector]:
+def _select_missing(batch: LiveBatch, statuses: DetectorStatuses) -> DetectorStatuses:
     """Return the detectors without a result, except those that are still being processed normally."""
     normal_states = {DetectorState.FINISHED, DetectorState.EXCLUDED, DetectorState.SUPERSEDED}
     if batch.summary is None and not batch.is_settled:
         normal_states = set(DetectorState) - {DetectorState.FAILED, DetectorState.QUARANTINED}
     # A queued detector is listed if it waits to be retried after a transient error, such as a full disk.
-    return [
-        _make_missing_detector(detector_id, state, reason, detector_names)
-        for detector_id, state, reason in _list_detector_states(batch)
-        if state not in normal_states or (state is DetectorState.QUEUED and reason not in {None, QUEUED_REASON})
-    ]
+    return {
+        number: status
+        for number, status in statuses.items()
+        if status.state not in normal_states
+        or (status.state is DetectorState.QUEUED and status.reason not in {None, QUEUED_REASON})
+    }

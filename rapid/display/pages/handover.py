@@ -7,10 +7,8 @@ from fastapi import APIRouter, Response
 from rapid.board.control.store import AsyncControlStore
 from rapid.display.api.routes import DayObs
 from rapid.display.live.archive import NightArchive
-from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.pages.routes import DayParameter, PageRenderer, page_router, read_day
-from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
 from rapid.reports.handover import Handover, make_handover, read_exclusions
 from rapid.reports.page import render_handover
@@ -18,19 +16,12 @@ from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.nightlog.store import NightLog
-from rapid.stores.results.store import ResultsStore
 
 
-def handover_routes(
-    settings: DisplaySettings,
-    archive: NightArchive,
-    reader: EventReader,
-    results: ResultsStore,
-    control_store: AsyncControlStore,
-) -> APIRouter:
+def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> APIRouter:
     """Return the routes of the handover."""
-    router, html_router, render = APIRouter(tags=["night log"]), page_router(archive), PageRenderer(settings, archive)
-    camera, engine = archive.camera, results.engine
+    router, html_router, render = APIRouter(tags=["night log"]), page_router(archive), PageRenderer(archive)
+    camera, reader, engine = archive.camera, archive.reader, archive.reader.results.engine
 
     @router.get("/api/nights/{day_obs}/handover", summary="What the next observer needs to know")
     async def handover(day_obs: DayObs) -> Handover:
@@ -38,10 +29,7 @@ def handover_routes(
         summaries = await read_night_summaries(reader, day_obs)
 
         def read_handover() -> Handover:
-            main_pipeline_summaries, now = (
-                select_main_pipeline_summaries(summaries),
-                datetime.now(UTC),
-            )
+            main_pipeline_summaries, now = select_main_pipeline_summaries(summaries), datetime.now(UTC)
             alert_store, is_current_night = AlertStore(engine), day_obs == reader.night.day_obs
             return make_handover(
                 camera,
@@ -66,7 +54,7 @@ def handover_routes(
     async def render_handover_page(day_obs: int, *, follows_newest_night: bool) -> Response:
         ccd_selection = await read_next_ccd_selection() if reader.night.day_obs in {None, day_obs} else ""
         state = await handover(day_obs)
-        html = render_handover(state, link_to=settings.base_path, next_pattern=ccd_selection, is_beside_log=True)
+        html = render_handover(state, link_to=reader.settings.base_path, next_pattern=ccd_selection, is_beside_log=True)
         return render("log", day_obs, follows_newest_night=follows_newest_night, template_data={"handover_html": html})
 
     @html_router.get("/handover/{day_obs}")

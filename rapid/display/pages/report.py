@@ -1,7 +1,5 @@
 """The report of a night, as JSON and as a page that users can save."""
 
-from pathlib import Path
-
 from fastapi import APIRouter, Request, Response
 from starlette.responses import HTMLResponse
 
@@ -18,26 +16,23 @@ from rapid.reports.report import list_regraded, night_report
 from rapid.reports.report_models import NightReport
 from rapid.reports.thumbnails import make_thumbnails
 from rapid.stores.nightlog.night import grade_night, select_main_pipeline_summaries
-from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.store import ResultsStore
 
 
-def report_routes(
-    reader: EventReader,
-    results: ResultsStore,
-    products: ProductsStore,
-    *,
-    run: str,
-    requirements: Path | None,
-) -> APIRouter:
+def report_routes(reader: EventReader) -> APIRouter:
     """Return the routes of night reports."""
+    results, products, settings = reader.results, reader.products, reader.settings
     router = APIRouter(tags=["night log"])
 
     async def make_report(day_obs: int) -> NightReport:
         hindsight = await read_hindsight(reader, day_obs)
         return await reader.query_results(
             lambda: night_report(
-                reader.camera, results, day_obs, run=run, hindsight=hindsight, requirements=requirements
+                reader.camera,
+                results,
+                day_obs,
+                run=settings.run,
+                hindsight=hindsight,
+                requirements=settings.requirements,
             )
         )
 

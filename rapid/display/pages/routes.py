@@ -2,7 +2,7 @@
 
 import asyncio
 import json
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Mapping
 from datetime import UTC, datetime
 from functools import lru_cache
 from pathlib import Path as FilePath
@@ -30,7 +30,7 @@ from rapid.display.models import DashboardTileView, ExposureView, NowView
 from rapid.display.pages.url_parameters import get_page_parameters, make_url_validator
 from rapid.display.settings import DisplaySettings
 from rapid.errors import NotFoundError, RapidError
-from rapid.stores.alerts.models import Alert
+from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import IMPORTED_PIPELINE, QuarantineRecord, Scalar
 
 MISSING_VALUE_TEXT = "—"
@@ -183,8 +183,8 @@ def _list_pipelines() -> list[str]:
 class PageRenderer:
     """Renders pages with the data that all of them need."""
 
-    def __init__(self, settings: DisplaySettings, archive: NightArchive) -> None:
-        self._settings = settings
+    def __init__(self, archive: NightArchive) -> None:
+        self._settings = archive.reader.settings
         self._archive = archive
 
     def __call__(
@@ -236,10 +236,10 @@ class PageRenderer:
         )
 
 
-def page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
+def page_routes(archive: NightArchive) -> APIRouter:
     """Return the pages' routes."""
     router = page_router(archive)
-    render = PageRenderer(settings, archive)
+    render, settings = PageRenderer(archive), archive.reader.settings
 
     # A camera definition that was made from a FITS header marks the values that had to be guessed.
     n_guessed_camera_values = len(load_guesses(settings.camera)[1])
@@ -330,10 +330,10 @@ def page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
     return router
 
 
-def monitoring_page_routes(settings: DisplaySettings, archive: NightArchive) -> APIRouter:
+def monitoring_page_routes(archive: NightArchive) -> APIRouter:
     """Return the routes of the other pages: focus, calibrations, cluster, campaigns, night log."""
     router = page_router(archive)
-    render = PageRenderer(settings, archive)
+    render, settings = PageRenderer(archive), archive.reader.settings
     camera_file, guessed_camera_values = load_guesses(settings.camera)
     focus_keyword = archive.camera.headers.focus
     focuser_unit = focus_keyword and {"unit": focus_keyword.unit_name, "mm": focus_keyword.unit_mm}
@@ -381,15 +381,9 @@ def monitoring_page_routes(settings: DisplaySettings, archive: NightArchive) -> 
     async def log(day: DayParameter) -> Response:
         return _redirect_to_day(settings, "log") or render("log", read_day(day))
 
-    return router
-
-
-def alert_page_routes(
-    settings: DisplaySettings, archive: NightArchive, read_alert: Callable[[int], Awaitable[Alert]]
-) -> APIRouter:
-    """Return the routes of the alert lists and of the page of a single alert."""
-    router = page_router(archive)
-    render = PageRenderer(settings, archive)
+    @router.get("/baselines")
+    async def baselines() -> Response:
+        return render("baselines")
 
     @router.get("/alerts")
     async def alerts() -> Response:
@@ -404,8 +398,8 @@ def alert_page_routes(
 
     @router.get("/alerts/{alert_id}")
     async def alert(alert_id: Annotated[int, Path(gt=0, le=2**53)]) -> Response:
-        return render(
-            "alert", (await read_alert(alert_id)).day_obs, template_data={"number": alert_id}, alert_id=alert_id
-        )
+        store = AlertStore(archive.reader.results.engine)
+        stored = await archive.reader.query_results(lambda: store.get(archive.camera.name, alert_id))
+        return render("alert", stored.day_obs, template_data={"number": alert_id}, alert_id=alert_id)
 
     return router

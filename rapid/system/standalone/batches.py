@@ -8,6 +8,7 @@ from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.standby import can_fork, fork_standbys, release_standbys
 from rapid.board.dispatch.models import BatchSpec, GatherJob, Job
 from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.documents import from_attributes
 from rapid.errors import RapidError
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason, Scalar
 from rapid.stores.results.store import ResultsStore
@@ -75,17 +76,13 @@ class JobPool:
 
 def _make_job(batch: BatchSpec, detector: int) -> Job:
     """Return a job like those from the job queue. It has no lease, so its fencing token and its times are constants."""
-    return Job(
+    return from_attributes(
+        Job,
+        batch,
         job_id=f"{batch.key.id}.{detector:03d}",
         batch=batch.key,
         detector=detector,
         raw_uri=batch.raws[detector],
-        camera=batch.camera,
-        image_type=batch.image_type,
-        priority=batch.priority,
-        config=batch.config,
-        inputs=batch.inputs,
-        time_limit_ms=batch.time_limit_ms,
         attempt=1,
         token=1,
         lease_ms=batch.time_limit_ms,

@@ -9,19 +9,18 @@ from datetime import UTC, datetime
 from itertools import islice
 from typing import Annotated, Any
 
-import sqlalchemy as sa
-from fastapi import APIRouter, Depends, Path, Query, Response
+from fastapi import APIRouter, Path, Query, Response
 from pydantic import BaseModel, Field, computed_field
 
 from payloads.expressions import MAX_EXPRESSION_LENGTH
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import Author
 from rapid.board.campaign.named_exposures import ExposureLookup, read_exposures
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE
-from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID, exposure_id_to_day_obs
-from rapid.display.api.query_checks import check_day, check_exposures
+from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
+from rapid.display.api.query_checks import check_exposures
 from rapid.display.live.reader import EventReader
-from rapid.documents import NoExtraFieldsModel
+from rapid.documents import NoExtraFieldsModel, from_attributes
 from rapid.errors import BadRequestError
 from rapid.stores.calibs.affected.models import AffectedCalibsAndResults
 from rapid.stores.calibs.affected.store import ProvenanceStore
@@ -105,29 +104,23 @@ class AddedRuleResponse(BaseModel):
     n_found: int = Field(description="Number of exclusions that the rule made among the stored exposures.")
 
 
-def calib_build_exclusion_routes(
-    access: Access, engine: sa.Engine, reader: EventReader, known_exposures: ExposureLookup | None = None
-) -> APIRouter:
+def calib_build_exclusion_routes(reader: EventReader, known_exposures: ExposureLookup) -> APIRouter:
     """Return the routes for exposures excluded from calib builds, exclusion rules, and affected results.
 
     Parameters
     ----------
     known_exposures
-        Used to reject exposures that do not exist. If None, all exposures are accepted.
+        Used to reject exposures that do not exist.
     """
     router = APIRouter(tags=["calibrations"])
-    camera = reader.camera
-    bad_exposure_store, rule_store, provenance_store = (
-        BadExposureStore(engine),
-        RuleStore(engine),
-        ProvenanceStore(engine),
-    )
+    camera, engine = reader.camera, reader.results.engine
+    bad_exposure_store, rule_store = BadExposureStore(engine), RuleStore(engine)
 
     async def announce_change(action: str, names: list[str]) -> None:
         await reader.announce(EventKind.EXCLUSION_CHANGED, "exclusions", {"what": action, "names": names[:100]})
 
     async def find_affected_results(**bad_input: Any) -> AffectedResultsView:
-        affected = await reader.query_results(lambda: provenance_store.affected(camera.name, **bad_input))
+        affected = await reader.query_results(lambda: ProvenanceStore(engine).affected(camera.name, **bad_input))
         return AffectedResultsView(**dict(affected))
 
     @router.get("/api/calibs/{calib_id}/affected", summary="Results affected by a calib")
@@ -152,9 +145,6 @@ def calib_build_exclusion_routes(
         limit: Annotated[int, Query(ge=1, le=5000)] = 500,
     ) -> list[ExcludedExposure]:
         """Return the exclusions, newest first, each with its reason and its author or rule."""
-        check_day("day_obs", day_obs)
-        if exposure is not None:
-            check_day("exposure", exposure_id_to_day_obs(exposure))
         return await reader.query_results(
             lambda: bad_exposure_store.list_exclusions(
                 camera.name, exposure=exposure, day_obs=day_obs, rule=rule, with_history=history, limit=limit
@@ -162,14 +152,12 @@ def calib_build_exclusion_routes(
         )
 
     @router.post("/api/exposure-exclusions", status_code=201, summary="Exclude exposures from builds")
-    async def exclude(
-        request: ExposureExclusionRequest, user: Annotated[Principal, Depends(access.may_change)]
-    ) -> list[ExcludedExposure]:
+    async def exclude(request: ExposureExclusionRequest, user: Author) -> list[ExcludedExposure]:
         """Exclude the given exposures from calib builds, atomically. Existing results and calibs do not change."""
         try:
             requested_exposures = read_exposures(request.exposures)
             targets = parse_targets(request.detectors, camera) if request.detectors else []
-            if known_exposures is not None and not request.force:
+            if not request.force:
                 await check_exposures(reader, known_exposures, requested_exposures, field="exposures")
             exclusions = await asyncio.to_thread(
                 lambda: bad_exposure_store.exclude(
@@ -190,7 +178,7 @@ def calib_build_exclusion_routes(
     @router.delete("/api/exposure-exclusions/{number}", summary="Include an exposure in builds again")
     async def include(
         number: RecordId,
-        user: Annotated[Principal, Depends(access.may_change)],
+        user: Author,
         reason: Annotated[str, Query(max_length=MAX_REASON_LENGTH)] = "",
     ) -> ExcludedExposure:
         """Undo an exclusion. It stays in the history, with the user who undid it."""
@@ -225,22 +213,11 @@ def calib_build_exclusion_routes(
                 n_remaining_matches = await asyncio.to_thread(lambda: sum(1 for _ in matches))
         except ExclusionError as error:
             raise BadRequestError("expression", error.reason) from error
-        match_views = [
-            RuleMatchView(
-                exposure=result.exposure,
-                detector=result.detector,
-                detector_name=result.detector_name,
-                image_type=result.image_type,
-                found=str(finding),
-            )
-            for result, finding in first_matches
-        ]
+        match_views = [from_attributes(RuleMatchView, result, found=str(finding)) for result, finding in first_matches]
         return RulePreviewResponse(n_found=len(first_matches) + n_remaining_matches, found=match_views)
 
     @router.post("/api/exclusion-rules", status_code=201, summary="Add an exclusion rule")
-    async def add_rule(
-        request: RuleRequest, user: Annotated[Principal, Depends(access.may_change)], response: Response
-    ) -> AddedRuleResponse:
+    async def add_rule(request: RuleRequest, user: Author, response: Response) -> AddedRuleResponse:
         """Add a rule. It is applied to stored exposures now, and to new ones before each calib build."""
         try:
             rule, new_exclusions = await asyncio.to_thread(
@@ -263,7 +240,7 @@ def calib_build_exclusion_routes(
     @router.delete("/api/exclusion-rules/{number}", summary="End an exclusion rule")
     async def end_rule(
         number: RecordId,
-        user: Annotated[Principal, Depends(access.may_change)],
+        user: Author,
         reason: Annotated[str, Query(max_length=MAX_REASON_LENGTH)] = "",
         undo: Annotated[bool, Query(description="Include its exposures in builds again.")] = False,
     ) -> ExclusionRule:

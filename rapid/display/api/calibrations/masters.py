@@ -2,14 +2,14 @@
 
 import asyncio
 from datetime import datetime
-from pathlib import Path as FilePath
-from typing import Annotated, Any
+from functools import partial
+from typing import Annotated
 
-from fastapi import APIRouter, Depends, Path, Query, Response
+from fastapi import APIRouter, Path, Query, Response
 from pydantic import Field
 
 from payloads.verification.layout import as_json, as_yaml
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import Author
 from rapid.board.dispatch.models import EventKind
 from rapid.board.requests.calib_actions import ACTION_BY_STATE, CalibStatus
 from rapid.board.requests.calibs import CalibRefusedError, act_on_calibs, read_verification, verify_calibs
@@ -20,7 +20,6 @@ from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
 from rapid.stores.results.models import CalibEvent, CalibRecord, CalibState
-from rapid.stores.results.store import ResultsStore
 
 CalibId = Annotated[str, Path(min_length=1, max_length=200)]
 
@@ -43,17 +42,10 @@ class CalibStateRequest(NoExtraFieldsModel):
     override: bool = Field(default=False, description="Certify it although it did not pass its verification.")
 
 
-def calib_routes(
-    access: Access,
-    results: ResultsStore,
-    reader: EventReader,
-    *,
-    run: str = "prompt",
-    thresholds: FilePath | None = None,
-) -> APIRouter:
+def calib_routes(reader: EventReader) -> APIRouter:
     """Return the routes below ``/api/calibs`` and ``/api/verification``."""
     router = APIRouter(tags=["calibrations"])
-    camera = reader.camera
+    camera, results, run, thresholds = reader.camera, reader.results, reader.settings.run, reader.settings.thresholds
 
     async def announce_change(action: str, calib_id: str) -> None:
         await reader.announce(EventKind.CALIB_CERTIFIED, "calibs", {"what": action, "calibs": [calib_id]})
@@ -94,10 +86,9 @@ def calib_routes(
         return [record.model_copy(update={"verification": None, "provenance": None}) for record in records]
 
     async def read_calib(calib_id: str) -> CalibView:
-        def read_record_and_history() -> tuple[CalibRecord, list[CalibEvent]]:
-            return results.calib(camera.name, calib_id), results.calib_events(camera.name, calib_id)
-
-        record, history = await reader.query_results(read_record_and_history)
+        record, history = await reader.query_results(
+            lambda: (results.calib(camera.name, calib_id), results.calib_events(camera.name, calib_id))
+        )
         return CalibView(**record.model_dump(), history=history)
 
     @router.get("/api/calibs/{calib_id}", summary="One calib")
@@ -106,24 +97,12 @@ def calib_routes(
         return await read_calib(calib_id)
 
     @router.post("/api/calibs/{calib_id}/state", summary="Certify, reject or withdraw")
-    async def set_state(
-        calib_id: CalibId, body: CalibStateRequest, user: Annotated[Principal, Depends(access.may_change)]
-    ) -> CalibView:
+    async def set_state(calib_id: CalibId, body: CalibStateRequest, user: Author) -> CalibView:
         """Change a calib's state for future lookups. Earlier lookups can still be reproduced with ``as_of``."""
-
-        def change_state() -> None:
-            act_on_calibs(
-                results,
-                camera,
-                [calib_id],
-                ACTION_BY_STATE[body.state],
-                author=user.name,
-                reason=body.reason,
-                override=body.override,
-            )
-
+        action = ACTION_BY_STATE[body.state]
+        change = partial(act_on_calibs, author=user.name, reason=body.reason, override=body.override)
         try:
-            await asyncio.to_thread(change_state)
+            await asyncio.to_thread(change, results, camera, [calib_id], action)
         except CalibRefusedError as error:
             field = "reason" if not body.reason.strip() else "override"
             raise BadRequestError(field, error.message) from error
@@ -131,7 +110,7 @@ def calib_routes(
         return await read_calib(calib_id)
 
     @router.post("/api/calibs/{calib_id}/verification", summary="Verify a calib again")
-    async def verify(calib_id: CalibId, user: Annotated[Principal, Depends(access.may_change)]) -> CalibStatus:
+    async def verify(calib_id: CalibId, user: Author) -> CalibStatus:
         """Verify a calib again with the current thresholds for its date. Its state does not change."""
         del user  # A token is required, but the result does not depend on the user.
 
@@ -152,14 +131,9 @@ def calib_routes(
         output_format: Annotated[str, Query(alias="format", pattern="^(json|yaml)$")] = "json",
     ) -> Response:
         """Return the verification of a calibration exposure or a master, with per-amplifier values under ``DETECTORS``."""
-
-        def read_document() -> dict[str, Any]:
-            _, _, document = read_verification(
-                results, camera, exposure, run=run, pipeline=pipeline, thresholds=thresholds
-            )
-            return document
-
-        document = await reader.query_results(read_document)
+        _, _, document = await reader.query_results(
+            lambda: read_verification(results, camera, exposure, run=run, pipeline=pipeline, thresholds=thresholds)
+        )
         if output_format == "yaml":
             return Response(await asyncio.to_thread(as_yaml, document), media_type="application/yaml")
         return Response(as_json(document), media_type="application/json")

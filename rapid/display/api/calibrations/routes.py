@@ -21,14 +21,12 @@ from rapid.display.api.calibrations.verification_views import (
     make_verification_matrix,
     make_verified_item_view,
 )
-from rapid.display.api.query_checks import check_day, check_kind
+from rapid.display.api.query_checks import check_kind
 from rapid.display.api.routes import DayObs, DetectorId, ExposureId
 from rapid.display.live.archive import NightArchive
-from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_stored_summaries
 from rapid.errors import NotFoundError
 from rapid.stores.results.models import CalibRecord, ExposureSummary
-from rapid.stores.results.store import ResultsStore
 
 Pipeline = Annotated[str, Path(pattern=r"^[A-Za-z0-9_-]{1,64}$", description="bias, build_bias, ...")]
 MAX_CACHED_MATRICES = 8
@@ -37,15 +35,16 @@ MAX_CALIBS = 10_000
 """Maximum number of masters in a response: about 50 builds of 205 detectors. ``rapid calib list`` shows older ones."""
 
 
-def calibration_routes(archive: NightArchive, reader: EventReader, results: ResultsStore, run: str) -> APIRouter:
+def calibration_routes(archive: NightArchive) -> APIRouter:
     """Return the routes below ``/api/calibrations``."""
+    reader, results = archive.reader, archive.reader.results
     router = APIRouter(tags=["calibrations"])
     camera = reader.camera.name
     matrix_cache: LruCache[tuple[object, ...], VerificationMatrix] = LruCache(MAX_CACHED_MATRICES)
 
     async def read_verified_item(exposure_id: int, pipeline: str) -> tuple[VerifiedItemView, ExposureSummary]:
         summary = await reader.query_results(
-            lambda: results.latest_summary(camera, exposure_id, pipeline=pipeline, run=run)
+            lambda: results.latest_summary(camera, exposure_id, pipeline=pipeline, run=reader.settings.run)
         )
         verified_item = make_verified_item_view(summary) if summary is not None else None
         if summary is None or verified_item is None:
@@ -55,7 +54,6 @@ def calibration_routes(archive: NightArchive, reader: EventReader, results: Resu
     @router.get("/api/calibrations/nights/{day_obs}", summary="Verifications of a night")
     async def night(day_obs: DayObs) -> CalibrationNight:
         """Return calibration exposures and builds of masters with their verification outcomes, newest first."""
-        check_day("day_obs", day_obs)
         summaries = await read_stored_summaries(reader, day_obs)
         verified_items = [
             verified_item for summary in summaries if (verified_item := make_verified_item_view(summary)) is not None

@@ -17,6 +17,7 @@ from rapid.display.api.calibrations.models import (
     VerificationMatrix,
     VerifiedItemView,
 )
+from rapid.documents import from_attributes
 from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult, DetectorState, ExposureSummary
 
 CALIB_BUILD_PIPELINE_PREFIX = "build_"
@@ -151,16 +152,12 @@ def make_detector_tests(verified_item: VerifiedItemView, result: DetectorResult)
         tests=[]
         if verification is None
         else [
-            AmpTest(
-                amp=test.amp,
-                test=test.test,
-                value=test.value,
-                uncertainty=test.uncertainty,
-                unit=test.unit,
+            from_attributes(
+                AmpTest,
+                test,
                 outcome=test.outcome.value,
                 warn=None if test.warn is None else str(test.warn),
                 error=None if test.error is None else str(test.error),
-                reason=test.reason,
                 note=test.note or test.within_uncertainty_note,
             )
             for test in verification.results()
@@ -201,26 +198,18 @@ def _make_master_view(
 ) -> MasterCalibSet:
     first_calib = build_calibs[0]
     build_calibs = sorted(build_calibs, key=lambda calib: calib.detector)
-    return MasterCalibSet(
-        kind=first_calib.kind,
+    return from_attributes(
+        MasterCalibSet,
+        first_calib,
         physical_filter=first_calib.physical_filter or None,
-        valid_from=first_calib.valid_from,
-        valid_to=first_calib.valid_to,
-        version=first_calib.version,
         created_at=max(calib.created_at for calib in build_calibs),
         n_inputs=max(len(calib.inputs) for calib in build_calibs),
         states=dict(Counter(calib.state.value for calib in build_calibs)),
         outcomes=dict(Counter(calib.outcome or "not verified" for calib in build_calibs)),
         is_in_force=any(calib.calib_id in in_use_ids for calib in build_calibs),
         detectors=[
-            DetectorMasterCalib(
-                detector=calib.detector,
-                name=detector_names.get(calib.detector, f"detector {calib.detector}"),
-                calib_id=calib.calib_id,
-                state=calib.state.value,
-                outcome=calib.outcome,
-                is_overridden=calib.is_overridden,
-                failures=calib.failures,
+            from_attributes(
+                DetectorMasterCalib, calib, name=detector_names.get(calib.detector, f"detector {calib.detector}")
             )
             for calib in build_calibs
         ],

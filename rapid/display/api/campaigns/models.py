@@ -8,7 +8,7 @@ from pydantic import BaseModel, Field
 from rapid.board.campaign.records import DEADLINE_S
 from rapid.board.requests.campaigns import CampaignAnswer, CampaignSelection
 from rapid.board.requests.models import Detectors, Progress, RequestFault, RequestPriority, RequestRecord, RequestState
-from rapid.documents import FrozenModel
+from rapid.documents import FrozenModel, from_attributes
 from rapid.errors import BadRequestError
 
 REQUEST_FIELDS = ("run", "pipeline", "detectors", "config", "label", "client_key", "deadline_s")
@@ -93,24 +93,15 @@ class CampaignView(FrozenModel):
         outcome = record.answer.campaign if record.answer is not None else None
         if outcome is not None and not with_missing_detectors:
             outcome = outcome.model_copy(update={"not_done": {}})
-        return cls(
-            run=record.run,
-            request_id=record.request_id,
-            state=record.state,
+        return from_attributes(
+            cls,
+            record,
             label=spec.label,
-            asked_by=record.asked_by,
-            source=record.source,
             selection=spec.select.campaign,
             pipeline=spec.pipeline,
             detectors=spec.detectors,
             config=spec.config,
-            created_ms=record.created_ms,
-            started_ms=record.started_ms,
-            finished_ms=record.finished_ms,
-            deadline_ms=record.deadline_ms,
-            progress=record.progress,
             answer=outcome,
-            error=record.error,
         )
 
 

@@ -3,10 +3,10 @@
 import asyncio
 from typing import Annotated, Any
 
-from fastapi import APIRouter, Depends, Path, Query, Request, Response
+from fastapi import APIRouter, Path, Query, Request, Response
 from starlette.responses import HTMLResponse, JSONResponse
 
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import Author
 from rapid.base.http.error_responses import make_error_body
 from rapid.board.campaign.missing_results import MissingResultsReport, find_missing_results
 from rapid.board.campaign.plan import Listing, select_nights
@@ -19,12 +19,10 @@ from rapid.board.campaign.records import (
 )
 from rapid.board.control.store import AsyncControlStore
 from rapid.board.requests.archive import RequestArchive
-from rapid.board.requests.checks import check_spec
 from rapid.board.requests.errors import QueueFullError
 from rapid.board.requests.models import PROMPT, RUN_PATTERN, RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.reading import read_json, read_spec
 from rapid.board.requests.store import AsyncRequestQueue
-from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.display.api.campaigns.compare import RunComparer
 from rapid.display.api.campaigns.models import (
     CampaignList,
@@ -35,13 +33,13 @@ from rapid.display.api.campaigns.models import (
 )
 from rapid.display.api.requests import (
     cancel_and_wait,
+    check_request,
     describe_body,
     post_and_wait,
 )
 from rapid.display.api.routes import DayObs
 from rapid.display.live.reader import EventReader
 from rapid.errors import BadRequestError, NotFoundError
-from rapid.stores.results.store import ResultsStore
 
 MAX_NIGHTS = 31
 """Maximum number of nights in one query for missing results."""
@@ -67,26 +65,19 @@ class CampaignService:
     """
 
     def __init__(
-        self,
-        reader: EventReader,
-        results: ResultsStore,
-        requests: AsyncRequestQueue,
-        pipelines: PipelineRegistry,
-        control: AsyncControlStore,
-        *,
-        raw_listing: Listing | None,
-        comparer: RunComparer,
+        self, reader: EventReader, requests: AsyncRequestQueue, control: AsyncControlStore, raw_listing: Listing | None
     ) -> None:
         self._reader = reader
-        self._results = results
+        self._results = reader.results
         self._requests = requests
-        self._pipelines = pipelines
         self._control = control
         self._raw_listing = raw_listing
-        self._archive = RequestArchive(results.engine)
+        self._archive = RequestArchive(reader.results.engine)
         self._camera = reader.camera
         self._raw_listing_lock = asyncio.Lock()
-        self.comparer = comparer
+        self.comparer = RunComparer(
+            reader.camera.name, reader.settings.results_url, timeout_s=reader.settings.compare_timeout_s
+        )
 
     async def list_all(self) -> list[CampaignView]:
         """Return the state of every campaign."""
@@ -112,13 +103,12 @@ class CampaignService:
         """Return the nights that ``night_specs`` lists as days or ranges; without any, all nights of the campaign."""
         record = await self.find(name)
         campaign_selection = get_campaign_selection(record)
-        stored_nights = frozenset(day for day, _ in await self._read_stored_nights())
+        stored_nights = frozenset(
+            day for day, _ in await self._reader.query_results(lambda: self._results.nights(self._camera.name))
+        )
         if night_specs:
             return _parse_nights(night_specs, stored_nights)
         return list(select_nights(campaign_selection, stored_nights)) if campaign_selection is not None else []
-
-    async def _read_stored_nights(self) -> list[tuple[int, int]]:
-        return await self._reader.query_results(lambda: self._results.nights(self._camera.name))
 
     async def report_missing_results(self, nights: list[int], run: str) -> list[MissingResultsReport]:
         """Return the missing results of some nights, with the reasons.
@@ -153,12 +143,7 @@ class CampaignService:
             Raised if the request is rejected. The message names the field.
         """
         spec = document if isinstance(document, RequestSpec) else read_spec(document)
-        saved_detector_selections = (
-            (await self._control.read()).state.patterns if isinstance(spec.detectors, str) else {}
-        )
-        await asyncio.to_thread(
-            check_spec, spec, self._camera, self._pipelines, saved_patterns=saved_detector_selections
-        )
+        await check_request(spec, self._control)
         record = await post_and_wait(self._requests, spec, by=by, source="http")
         if record.state is not RequestState.REFUSED or record.error is None:
             # The record has no specification until the head has read the request, so fill in the submitted one.
@@ -184,7 +169,7 @@ def _strip_selection_prefix(error: BadRequestError) -> BadRequestError:
     return BadRequestError(error.field.removeprefix("select.campaign."), error.reason)
 
 
-def campaign_routes(service: CampaignService, access: Access) -> APIRouter:
+def campaign_routes(service: CampaignService) -> APIRouter:
     """Return the routes below ``/api/campaigns``, and ``/api/holes``, which lists the missing results of a night."""
     router = APIRouter(tags=["campaigns"])
 
@@ -198,15 +183,9 @@ def campaign_routes(service: CampaignService, access: Access) -> APIRouter:
         return CampaignList(campaigns=await service.list_all())
 
     @router.post(
-        "/api/campaigns",
-        summary="Start a campaign",
-        status_code=202,
-        response_model=CampaignView,
-        openapi_extra=describe_body(CampaignRequestBody),
+        "/api/campaigns", summary="Start a campaign", status_code=202, openapi_extra=describe_body(CampaignRequestBody)
     )
-    async def start_campaign(
-        request: Request, response: Response, user: Annotated[Principal, Depends(access.may_change)]
-    ) -> Any:
+    async def start_campaign(request: Request, response: Response, user: Author) -> CampaignView:
         """Reprocess nights at low priority: `{"run": "newpsf", "nights": [20261120], "where": "airmass < 1.5"}`."""
         try:
             document = make_request_document(read_json(await request.body(), what="campaign"))
@@ -222,9 +201,7 @@ def campaign_routes(service: CampaignService, access: Access) -> APIRouter:
     @router.post(
         "/api/campaigns/{name}/resume", summary="Resume a campaign", status_code=202, response_model=CampaignView
     )
-    async def resume(
-        name: CampaignName, request: Request, response: Response, user: Annotated[Principal, Depends(access.may_change)]
-    ) -> Any:
+    async def resume(name: CampaignName, request: Request, response: Response, user: Author) -> Any:
         """Resume a campaign that has ended. Stored results are kept, and failed detectors are retried."""
         try:
             return make_accepted_response(
@@ -236,7 +213,7 @@ def campaign_routes(service: CampaignService, access: Access) -> APIRouter:
             raise _strip_selection_prefix(error) from error
 
     @router.delete("/api/campaigns/{name}", summary="Cancel a campaign", status_code=202)
-    async def cancel(name: CampaignName, user: Annotated[Principal, Depends(access.may_change)]) -> CampaignView:
+    async def cancel(name: CampaignName, user: Author) -> CampaignView:
         """Remove a campaign's waiting jobs from the job queue. Its results are kept. A finished campaign is not changed."""
         return CampaignView.of(await service.cancel(name, by=user.name))
 

@@ -1,7 +1,6 @@
 """Convert the job queue's status to the response models of the Cluster page, without I/O."""
 
 from collections.abc import Iterable, Mapping
-from datetime import UTC, datetime
 
 from rapid.board.dispatch.models import BatchKey, DeadLetter, JobQueueStatus, WorkerState
 from rapid.board.dispatch.worker_stats import WorkerStats
@@ -18,6 +17,8 @@ from rapid.display.api.cluster.models import (
     WorkerCondition,
     WorkerView,
 )
+from rapid.display.live.night import ms_to_datetime
+from rapid.documents import from_attributes
 from rapid.stores.results.orders.models import ClusterOrder, SupervisorRecord
 
 _CONDITIONS_BY_URGENCY = (
@@ -47,14 +48,11 @@ def make_cluster_view(
         _make_worker_view(worker, stats_by_worker.get(worker.worker_id, WorkerStats()), camera, now_ms=status.now_ms)
         for worker in sorted(status.workers, key=lambda worker: _natural_sort_key(worker.worker_id))
     ]
-    return ClusterView(
-        as_of=datetime.fromtimestamp(status.now_ms / 1000, tz=UTC),
+    return from_attributes(
+        ClusterView,
+        status,
+        as_of=ms_to_datetime(status.now_ms),
         mode=status.mode.value,
-        leader=status.leader,
-        running=status.running,
-        delayed=status.delayed,
-        gathers_due=status.gathers_due,
-        gathers_running=status.gathers_running,
         n_dead_letters=status.dead_letters,
         viewers=n_browsers,
         workers=workers,
@@ -74,7 +72,6 @@ def make_cluster_view(
         publish=None
         if publish_status is None
         else PublishView(status=publish_status, age_s=max(status.now_ms - publish_status.at_ms, 0) / 1000),
-        counters=status.counters,
         supervisors=supervisors,
         orders=orders,
     )
@@ -175,7 +172,7 @@ def _make_dead_letter_view(dead_letter: DeadLetter, camera: Camera) -> DeadLette
         message=str(dead_letter.error.get("message", "")),
         traceback=dead_letter.error.get("traceback"),
         attempts=dead_letter.attempts,
-        at=datetime.fromtimestamp(dead_letter.at_ms / 1000, tz=UTC),
+        at=ms_to_datetime(dead_letter.at_ms),
     )
 
 

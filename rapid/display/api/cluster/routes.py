@@ -9,9 +9,9 @@ import asyncio
 from datetime import UTC, datetime
 from typing import Annotated
 
-from fastapi import APIRouter, Depends, Query
+from fastapi import APIRouter, Query
 
-from rapid.base.http.access import Access, Principal
+from rapid.base.http.access import Author
 from rapid.base.text.plurals import pluralize
 from rapid.board.dispatch.models import EventKind
 from rapid.board.dispatch.worker_stats import read_worker_stats
@@ -19,7 +19,6 @@ from rapid.board.publishing.store import get_status
 from rapid.display.api.cluster.assemble import make_cluster_view
 from rapid.display.api.cluster.latencies import LatencyTracker
 from rapid.display.api.cluster.models import ClusterView
-from rapid.display.live.broadcast import EventBroadcaster
 from rapid.display.live.reader import EventReader
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.results.orders.models import ClusterOrder, OrderKind, OrderSpec, check_order
@@ -32,12 +31,10 @@ MAX_EVENT_STREAM_READS = 60
 """Maximum number of reads of the event stream per request. They cover 30,000 events, more than the stream holds."""
 
 
-def cluster_routes(
-    access: Access, store: ClusterOrderStore, reader: EventReader, broadcaster: EventBroadcaster
-) -> APIRouter:
+def cluster_routes(reader: EventReader) -> APIRouter:
     """Return the routes below ``/api/cluster``."""
     router = APIRouter(tags=["system"])
-    camera = reader.camera
+    camera, store = reader.camera, ClusterOrderStore(reader.results.engine)
     latency_tracker, events_lock = LatencyTracker(), asyncio.Lock()
 
     async def read_new_events() -> None:
@@ -69,7 +66,7 @@ def cluster_routes(
             latencies=latency_tracker.compute_statistics(),
             supervisors=supervisors,
             orders=orders,
-            n_browsers=broadcaster.n_browsers,
+            n_browsers=reader.broadcaster.n_browsers,
             publish_status=publish_status,
         )
 
@@ -79,7 +76,7 @@ def cluster_routes(
         return await reader.query_results(lambda: store.recent(camera.name, limit=limit))
 
     @router.post("/api/cluster/orders", status_code=202, summary="Restart, scale, retry, discard")
-    async def submit_order(spec: OrderSpec, user: Annotated[Principal, Depends(access.may_change)]) -> ClusterOrder:
+    async def submit_order(spec: OrderSpec, user: Author) -> ClusterOrder:
         """Submit an operator command. The head or the supervisor runs it and records the outcome."""
         now = datetime.now(UTC)
         await check_order_target(spec, now)

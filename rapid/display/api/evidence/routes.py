@@ -19,7 +19,6 @@ from rapid.display.headline import HeadlineStatus
 from rapid.display.images.detector_inputs import DetectorInput
 from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ProcessingStage
-from rapid.display.live.reader import EventReader
 from rapid.display.live.single_flight import SingleFlightCache
 from rapid.display.live.summaries import read_stored_summaries
 from rapid.display.models import ExposureRow, ExposureView
@@ -27,7 +26,6 @@ from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RapidError
 from rapid.stores.nightlog.night import read_observer_grades, select_main_pipeline_summaries
 from rapid.stores.results.models import DetectorResult
-from rapid.stores.results.store import ResultsStore
 
 
 class EvidenceReader:
@@ -132,10 +130,10 @@ class EvidenceReader:
         return good_rows[-1] if good_rows else None
 
 
-def evidence_routes(image_service: ImageService, reader: EventReader, results: ResultsStore) -> APIRouter:
+def evidence_routes(image_service: ImageService) -> APIRouter:
     """Return the routes of the evidence."""
     router = APIRouter(prefix="/api/exposures/{exposure_id}/evidence", tags=["exposures"])
-    evidence, archive = EvidenceReader(image_service), image_service.archive
+    evidence, archive, reader = EvidenceReader(image_service), image_service.archive, image_service.archive.reader
     map_cache, stamp_cache = SingleFlightCache(), SingleFlightCache()
 
     async def respond_from_cache(
@@ -167,7 +165,7 @@ def evidence_routes(image_service: ImageService, reader: EventReader, results: R
         # The exposure's own summaries come last, so that the report has the verdict that its page shows.
         stored = select_main_pipeline_summaries([*await read_stored_summaries(reader, day_obs), *view.summaries])
         night = reader.hindsight.get_cached(day_obs).revise(stored)
-        _, grades = await reader.query_results(lambda: read_observer_grades(results, camera, day_obs))
+        _, grades = await reader.query_results(lambda: read_observer_grades(reader.results, camera, day_obs))
         return FaultReport(text=write_fault_report(camera, view.row, night, grades.get(exposure_id)))
 
     @router.get("/maps/{quantity}", summary="FWHM or transparency across the field", response_model=FieldMap)

@@ -26,6 +26,7 @@ from rapid.display.api.focus.models import (
     WavefrontDetail,
     WavefrontView,
 )
+from rapid.documents import from_attributes
 from rapid.errors import PayloadError
 from rapid.stores.results.models import ExposureSummary
 
@@ -329,37 +330,21 @@ def _make_history(
         if sweep.best_focus_mm is not None and not sweep.is_outside_sweep:
             error = sweep.best_focus_error_mm
             points.append(
-                FocusMeasurement(
-                    exposure_id=sweep.points[-1].exposure_id,
-                    seq_num=sweep.points[-1].seq_num,
-                    short_name=sweep.points[-1].short_name,
-                    begin=sweep.points[-1].begin,
+                from_attributes(
+                    FocusMeasurement,
+                    sweep.points[-1],
                     kind="sweep",
                     focus_offset_um=1000.0 * sweep.best_focus_mm,
                     error_um=None if error is None else 1000.0 * error,
                 )
             )
-    for pair in pairs:
-        if pair.focus_offset_um is not None:
-            last = pair.sides[-1]
-            points.append(
-                FocusMeasurement(
-                    exposure_id=last.exposure_id,
-                    seq_num=last.seq_num,
-                    begin=last.begin,
-                    kind="pair",
-                    focus_offset_um=pair.focus_offset_um,
-                )
-            )
     points += [
-        FocusMeasurement(
-            exposure_id=wavefront.exposure_id,
-            seq_num=wavefront.seq_num,
-            begin=wavefront.begin,
-            kind="wavefront",
-            focus_offset_um=wavefront.focus_offset_um,
-            error_um=wavefront.focus_offset_error_um,
-        )
+        from_attributes(FocusMeasurement, pair.sides[-1], kind="pair", focus_offset_um=pair.focus_offset_um)
+        for pair in pairs
+        if pair.focus_offset_um is not None
+    ]
+    points += [
+        from_attributes(FocusMeasurement, wavefront, kind="wavefront", error_um=wavefront.focus_offset_error_um)
         for wavefront in wavefronts
         if wavefront.focus_offset_um is not None
     ]

@@ -14,14 +14,13 @@ from rapid.display.expired_products import find_expired, prune_records
 from rapid.display.live.reader import EventReader
 from rapid.display.live.summaries import read_stored_summaries
 from rapid.errors import NotFoundError
-from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.focus import FocusAdvice, FocusStore
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.store import ResultsStore
 
 
-def focus_routes(reader: EventReader, results: ResultsStore, products: ProductsStore, run: str) -> APIRouter:
+def focus_routes(reader: EventReader) -> APIRouter:
     """Return the routes of focus and wavefront."""
+    results, products, run = reader.results, reader.products, reader.settings.run
     router = APIRouter(tags=["focus"])
     camera, store = reader.camera.name, FocusStore(results, reader.camera, run)
     unit_mm = reader.camera.headers.focus.unit_mm if reader.camera.headers.focus else 1.0

@@ -1,18 +1,14 @@
-"""What the verdict has learned, as JSON and as a page. Forgetting a field or a night requires an access token."""
+"""What the verdict has learned. Forgetting a field or a night requires an access token."""
 
 import asyncio
 from datetime import UTC, datetime
 from typing import Annotated
 
-import sqlalchemy as sa
-from fastapi import APIRouter, Depends, Path, Query, Response
+from fastapi import APIRouter, Path, Query
 from pydantic import Field
 
-from rapid.base.http.access import Access, Principal
-from rapid.display.live.archive import NightArchive
+from rapid.base.http.access import Author
 from rapid.display.live.reader import EventReader
-from rapid.display.pages.routes import PageRenderer, page_router
-from rapid.display.settings import DisplaySettings
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
 from rapid.stores.exclusions.models import MAX_NAME_LENGTH, MAX_REASON_LENGTH
@@ -34,12 +30,10 @@ class ForgetRequest(NoExtraFieldsModel):
     reason: str = Field(default="", max_length=MAX_REASON_LENGTH)
 
 
-def baseline_routes(
-    settings: DisplaySettings, archive: NightArchive, reader: EventReader, engine: sa.Engine, access: Access
-) -> APIRouter:
+def baseline_routes(reader: EventReader) -> APIRouter:
     """Return the routes of the baselines."""
     router = APIRouter(tags=["baselines"])
-    html_router, render, camera = page_router(archive), PageRenderer(settings, archive), archive.camera.name
+    camera, settings, engine = reader.camera.name, reader.settings, reader.results.engine
 
     @router.get("/api/baselines", summary="What the verdict has learned")
     async def baselines(
@@ -51,7 +45,7 @@ def baseline_routes(
         return await reader.query_results(lambda: LearnedStore(engine, camera, run=settings.run).read(target=target))
 
     @router.post("/api/baselines/forgotten", status_code=201, summary="Forget a field or a night")
-    async def forget(request: ForgetRequest, user: Annotated[Principal, Depends(access.may_change)]) -> Forgetting:
+    async def forget(request: ForgetRequest, user: Author) -> Forgetting:
         """Stop learning from the exposures that a field or a night has so far. Nothing is deleted."""
         if (request.field is None) == (request.night is None):
             raise BadRequestError("field", "give either a field or a night")
@@ -67,15 +61,10 @@ def baseline_routes(
     @router.delete("/api/baselines/forgotten/{forgetting_id}", summary="Restore a field or a night")
     async def undo(
         forgetting_id: Annotated[int, Path(gt=0, le=2**53, description="The id of an entry in `forgotten`.")],
-        user: Annotated[Principal, Depends(access.may_change)],
+        user: Author,
     ) -> Forgetting:
         """Learn from a forgotten field or night again. The entry stays in the history."""
         store = ForgettingStore(engine)
         return await asyncio.to_thread(store.undo, camera, forgetting_id, by=user.name, now=datetime.now(UTC))
 
-    @html_router.get("/baselines")
-    async def baselines_page() -> Response:
-        return render("baselines")
-
-    router.include_router(html_router)
     return router
