@@ -94,7 +94,6 @@ def test_the_manual_leads_to_the_first_picture(machines: Machines, tmp_path_fact
     assert "Read-only" in site.run(f"kubectl exec rapid-{FIRST} -- touch /raws/new", status=1)
     assert "Read-only" in site.run("kubectl exec deployment/rapid-display -- touch /calibs/new", status=1)
     site.run(f"kubectl exec rapid-{FIRST} -- python -c 'import batoid, confluent_kafka, danish'")
-    site.run(f"kubectl create namespace ingress-nginx\n{example('Expose the display')}")
     assert {pod.restarts for pod in site.cluster.pods()} == {0}
     site.run("kubectl delete namespace rapid")
 

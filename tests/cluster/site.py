@@ -26,7 +26,8 @@ CLAIMS = ("rapid-raws", "rapid-products", "rapid-calibs", "data-rapid-valkey-0")
 
 def example(heading: str) -> str:
     """Return the manual's first example below a heading, for our camera and overlay."""
-    text = MANUAL.read_text().partition(f"# {heading}\n")[2].split("```")[1].partition("\n")[2]
+    section = MANUAL.read_text().partition(f"# {heading}\n")[2].partition("\n##")[0]
+    text = section.split("```")[1].partition("\n")[2]
     return re.sub("SmallCam|LSSTCam", CAMERA, text).replace("-k k8s/overlays/small", "-k site")
 
 
