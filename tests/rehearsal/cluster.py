@@ -132,7 +132,7 @@ class Cluster(Deployment):
     def _list_pods(self) -> list[dict]:
         return json.loads(self._plane.kubectl("get", "pods", "-A", "-o=json").stdout)["items"]
 
-    def crowd_the_nodes(self) -> dict[str, str]:
+    def crowd_the_nodes(self) -> None:
         for node in self._nodes:
             there = (pod["spec"] for pod in self._list_pods() if pod["spec"].get("nodeName") == node)
             # A pod reserves what its largest container requests, even if that only ran at its start.
@@ -141,6 +141,8 @@ class Cluster(Deployment):
             self._add_bystander(f"filler-{node}", node, int(1000 * (os.cpu_count() - used)))
         self._plane.kubectl("scale", "--replicas=3", "deployment/rapid-head")
         wait_until(lambda: "Insufficient cpu" in self._plane.kubectl("events").stdout, "a head that does not fit")
+
+    def read_phases(self) -> dict[str, str]:
         assert "Preempted" not in self._plane.kubectl("events", "-A").stdout
         return {pod["metadata"]["name"]: pod["status"]["phase"] for pod in self._list_pods()}
 

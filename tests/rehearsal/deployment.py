@@ -53,8 +53,12 @@ class Deployment(ABC):
         """Return a context in which no pod of these roles or groups of workers runs."""
 
     @abstractmethod
-    def crowd_the_nodes(self) -> dict[str, str]:
-        """Fill all nodes with pods of default priority, and ask for one more of ours; return the phase of each pod."""
+    def crowd_the_nodes(self) -> None:
+        """Fill all nodes with pods of default priority, and ask for one more of ours."""
+
+    @abstractmethod
+    def read_phases(self) -> dict[str, str]:
+        """Return the phase of each pod, and check that none has been preempted."""
 
     @abstractmethod
     def without_a_node(self) -> AbstractContextManager[None]:

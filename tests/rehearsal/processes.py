@@ -178,7 +178,7 @@ class Processes(Deployment):
     def without_a_node(self):
         pytest.skip("only the cluster has nodes")
 
-    crowd_the_nodes = without_a_node
+    crowd_the_nodes = read_phases = without_a_node
 
     def close(self) -> None:
         """End all processes."""

@@ -227,7 +227,9 @@ def test_a_full_array_pair_needs_no_wavefront_worker_and_mtaos_refuses_too_few_c
     assert summit.observatory.list_tables(extra) == list(SCIENCE)
 
 
-def test_the_pods_of_the_observatory_survive_the_night_and_a_full_cluster(summit):
-    phases = summit.crowd_the_nodes()
+def test_the_pods_of_the_observatory_survive_the_night_and_a_full_cluster(summit, loop):
+    summit.crowd_the_nodes()
+    close_loop(loop, loop.expose("i_39"), "i_39")
+    phases = summit.read_phases()
     assert {phase for name, phase in phases.items() if not name.startswith("rapid-")} == {"Running"}
     assert "mount" in phases
