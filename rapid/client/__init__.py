@@ -161,7 +161,8 @@ def _extract_answer(record: RequestRecord, timeout_s: float) -> RequestAnswer:
     return record.answer
 
 
-def _get_user_name() -> str:
+def get_user_name() -> str:
+    """Return the login name of the user; empty if the system has none."""
     try:
         return getpass.getuser()
     except (OSError, KeyError):
@@ -292,7 +293,7 @@ class _Client:
 
     def __init__(self, request_commands: RequestCommands, by: str | None) -> None:
         self._request_commands = request_commands
-        self._author = _get_user_name() if by is None else by
+        self._author = get_user_name() if by is None else by
 
     @operation
     def recent(self, limit: int = 50, *, refused: bool = False) -> RedisOperation[list[RequestRecord]]:
@@ -439,19 +440,12 @@ def wait_for_record(client: RapidClient, request_id: str, *, timeout_s: float) -
     """
     begin = time.monotonic()
     request = client.find(request_id)
-    if not _wait_until_accepted_or_refused(request, min(ACCEPT_S, timeout_s)):
-        request.record()  # raises for an unknown id; a known request may still be accepted
     try:
+        if not request.wait_accepted(min(ACCEPT_S, timeout_s)):
+            request.record()  # raises for an unknown id; a known request may still be accepted
         request.wait(max(timeout_s - (time.monotonic() - begin), 0.001))
     except RequestNotDoneError as error:
         return error.record
     except NoAnswerError:
         return None
     return request.record()
-
-
-def _wait_until_accepted_or_refused(request: Request, timeout_s: float) -> bool:
-    try:
-        return request.wait_accepted(timeout_s)
-    except RequestNotDoneError:
-        return True

@@ -6,13 +6,13 @@ A script that closes the dome reports this in two lines::
     alerts.pause_night("Humidity above 90 %")
 """
 
-import getpass
 import json
 from typing import Any
 from urllib.parse import quote, urlsplit
 
 from rapid.base.http.http_client import HttpClient
 from rapid.base.text.plain_text import strip_credentials
+from rapid.client import get_user_name
 from rapid.errors import ConfigurationError, RefusedError, StoreError
 
 __all__ = ["AlertClient"]
@@ -40,7 +40,8 @@ class AlertClient:
             )
         self._url = url.rstrip("/")
         self._http = HttpClient(read_s=timeout_s)
-        self._headers = {"Content-Type": "application/json", "X-Rapid-User": f"UTF-8''{quote(by or _get_user_name())}"}
+        author = by or get_user_name() or "script"
+        self._headers = {"Content-Type": "application/json", "X-Rapid-User": f"UTF-8''{quote(author)}"}
         self._headers |= {"Authorization": f"Bearer {token}"} if token else {}
 
     def night_state(self) -> dict[str, Any]:
@@ -80,10 +81,3 @@ class AlertClient:
         if 400 <= response.status < 500 and isinstance(document, dict) and isinstance(document.get("error"), dict):
             raise RefusedError(str(document["error"].get("message")), status=response.status)
         raise StoreError(f"display at {strip_credentials(self._url)}: {response.description}")
-
-
-def _get_user_name() -> str:
-    try:
-        return getpass.getuser()
-    except (OSError, KeyError):
-        return "script"

@@ -8,8 +8,8 @@ both summary jobs, the afterburner's and the quick look's, check for the other's
 from collections.abc import Iterable
 
 from payloads.focal_plane.statistics import focal_plane_metrics
+from rapid.gather.additions import add_to_published
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.products.summary_document import put_summary
 from rapid.stores.results.models import DetectorResult, ExposureSummary, Scalar
 from rapid.stores.results.provenance import collect_afterburners
 from rapid.stores.results.store import ResultsStore
@@ -32,9 +32,5 @@ def add_afterburner(summary: ExposureSummary, results: ResultsStore, products: P
     n_afterburned, metrics = compute_afterburner_metrics(summarised_results)
     if not n_afterburned:
         return None
-    updated_summary = results.add_to_summary(
-        summary, metrics=metrics, n_afterburned=n_afterburned, afterburners=collect_afterburners(summarised_results)
-    )
-    if updated_summary is not None:
-        put_summary(updated_summary, products, read_stored=results.same_summary)
-    return updated_summary
+    additions = {"n_afterburned": n_afterburned, "afterburners": collect_afterburners(summarised_results)}
+    return add_to_published(summary, results, products, metrics=metrics, **additions)

@@ -15,6 +15,7 @@ from pathlib import Path
 import structlog
 
 from rapid.definitions.exposure.models import ImageType
+from rapid.gather.additions import add_to_published
 from rapid.gather.sweep import add_focus_sweep
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.products.summary_document import put_summary
@@ -52,14 +53,11 @@ def refit_sweep(late_summary: ExposureSummary, results: ResultsStore, products: 
     rest_of_sweep = list(takewhile(is_same_sweep, _read_following(late_summary, results, limit=MAX_SWEEP_LENGTH)))
     if not rest_of_sweep:
         return []
-    last_summary = rest_of_sweep[-1]
-    last_summary.metrics["focus_note"] = None
-    add_focus_sweep(last_summary, results, products)
-    updated_summary = results.add_to_summary(last_summary, metrics=last_summary.metrics, products=last_summary.products)
-    if updated_summary is None:
-        return []
-    put_summary(updated_summary, products, read_stored=results.same_summary)
-    return [updated_summary]
+    last = rest_of_sweep[-1]
+    last.metrics["focus_note"] = None
+    add_focus_sweep(last, results, products)
+    stored = add_to_published(last, results, products, metrics=last.metrics, products=last.products)
+    return [] if stored is None else [stored]
 
 
 def recompute_following_verdicts(
@@ -97,8 +95,7 @@ def _add_start_to_sweep(
         ((_, verdict),) = judge_with_hindsight([other], results, requirements=requirements)
         if verdict is None or not verdict.is_in_sweep:
             return
-        if (updated_summary := results.add_to_summary(other, verdict=verdict)) is not None:
-            put_summary(updated_summary, products, read_stored=results.same_summary)
+        if (updated_summary := add_to_published(other, results, products, verdict=verdict)) is not None:
             yield updated_summary, True
 
 

@@ -25,9 +25,8 @@ from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import NotFoundError
-from rapid.stores.products.naming import summary_key
+from rapid.gather.additions import add_product, add_to_published
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.products.summary_document import put_summary
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -53,8 +52,7 @@ def add_pending_mosaics(
         draft, [result for result in results.results_of(summary) if result.detector in finished], products, array_pool
     )
     timings = {"mosaic_s": time.perf_counter() - start} | draft.timings  # there may be no image to draw
-    if (stored := results.add_to_summary(summary, products=draft.products, timings=timings)) is not None:
-        put_summary(stored, products, read_stored=results.same_summary)
+    add_to_published(summary, results, products, products=draft.products, timings=timings)
     return draft.products
 
 
@@ -87,12 +85,8 @@ def add_mosaics(
         stretch = choose_stretch(images.values(), is_sky_image=is_sky)
         grey_levels = draw_mosaic(camera, images, stretch, out=canvas, binning=binning)
         pyramid = draw_pyramid(camera, grey_levels, stretch, unit=flux.unit, factors=flux.factors, binning=binning)
-        for name, extension, data, content_type in (
-            (kind, "jpg", pyramid.picture, "image/jpeg"),
-            (f"{kind}_tiles", "zip", pyramid.tiles, "application/zip"),
-        ):
-            summary.products[name] = key = summary_key(summary, kind=name, extension=extension)
-            products.put(key, data, content_type=content_type)
+        add_product(summary, products, kind, "jpg", pyramid.picture)
+        add_product(summary, products, f"{kind}_tiles", "zip", pyramid.tiles)
 
     draw("mosaic", FluxScale("e⁻", {}))
     if is_sky:

@@ -22,13 +22,12 @@ class PlotTask(FrozenModel):
 
 
 class NightTask(FrozenModel):
-    """Compute the statistics of a night, and make its movie if requested."""
+    """Compute the statistics of a night, and make its movie."""
 
     kind: Literal["night"] = "night"
     camera: str
     day_obs: int
     run: str
-    with_movie: bool = True
 
 
 class PlotProcessTask(FrozenModel):

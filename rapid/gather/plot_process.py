@@ -17,6 +17,7 @@ import traceback
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import cache
 
 import structlog
 
@@ -49,6 +50,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.metrics import metric_catalogue
 from rapid.errors import NotFoundError, RapidError, Retry
+from rapid.gather.additions import CONTENT_TYPES, add_product
 from rapid.gather.mosaics import add_pending_mosaics
 from rapid.gather.plot_messages import (
     PLOTS_DELAY_KEY,
@@ -60,7 +62,7 @@ from rapid.gather.plot_messages import (
 )
 from rapid.gather.sweep import SWEEP_POINTS_PRODUCT
 from rapid.reports.rollup import roll_up
-from rapid.stores.products.naming import night_key, summary_key
+from rapid.stores.products.naming import night_key
 from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.night import iter_summaries
@@ -68,13 +70,6 @@ from rapid.stores.results.store import ResultsStore, open_results
 from rapid.stores.retention.ledger import RecordingStore
 
 log = structlog.get_logger()
-
-CONTENT_TYPES = {
-    "png": "image/png",
-    "mp4": "video/mp4",
-    "json": "application/json",
-    "ecsv": "text/plain; charset=utf-8",
-}
 
 NICENESS = 10
 """Low priority, so that plots never delay the processing of exposures."""
@@ -111,28 +106,20 @@ class PlotMaker:
         if summary is None:
             raise NotFoundError("summary", f"{task.exposure} {task.pipeline} v{task.version}")
         camera = camera_in_mode(load_camera(task.camera), summary.metadata.readout_mode)
-        results = [
-            result
-            for result in self._results.results(task.exposure, camera=task.camera, run=task.run, pipeline=task.pipeline)
-            if result.detector in summary.detectors
-        ]
-        product_keys = {}
+        results = [result for result in self._results.results_of(summary) if result.detector in summary.detectors]
+        draft = summary.model_copy(update={"products": {}})
         if summary.is_mosaic_pending:  # the gather has failed or ended before it could draw them
-            product_keys = add_pending_mosaics(summary, self._results, self._products)
-        table = make_visit_summary(camera, summary, results)
-        product_keys |= {"visit_summary": self._put_product(summary, "visit_summary", "ecsv", table)}
+            draft.products |= add_pending_mosaics(summary, self._results, self._products)
+        add_product(draft, self._products, "visit_summary", "ecsv", make_visit_summary(camera, summary, results))
         psf_map = make_psf_map(camera, results, self._products, summary.info)
-        product_keys |= {
-            kind: self._put_product(summary, kind, extension, data)
-            for kind, extension, data in self._make_plots(camera, summary, psf_map, results)
-        }
-        if product_keys:
-            timings = {PLOTS_DURATION_KEY: round(time.perf_counter() - start, 4)}
-            if summary.gathered_at is not None:
-                timings[PLOTS_DELAY_KEY] = round((started_at - as_utc(summary.gathered_at)).total_seconds(), 4)
-            # Change only the row of this version; a later version gets its own plots.
-            self._results.add_to_summary(summary, products=product_keys, timings=timings)
-        return product_keys
+        for kind, extension, data in self._make_plots(camera, summary, psf_map, results):
+            add_product(draft, self._products, kind, extension, data)
+        timings = {PLOTS_DURATION_KEY: round(time.perf_counter() - start, 4)}
+        if summary.gathered_at is not None:
+            timings[PLOTS_DELAY_KEY] = round((started_at - as_utc(summary.gathered_at)).total_seconds(), 4)
+        # Change only the row of this version; a later version gets its own plots.
+        self._results.add_to_summary(summary, products=draft.products, timings=timings)
+        return draft.products
 
     def _make_plots(
         self, camera: Camera, summary: ExposureSummary, psf_map: PsfMap, results: Sequence[DetectorResult]
@@ -186,11 +173,6 @@ class PlotMaker:
             return {camera.by_name[name].id: fwhm for name, fwhm in rows if name in camera.by_name}
         return {}
 
-    def _put_product(self, summary: ExposureSummary, kind: str, extension: str, data: bytes) -> str:
-        key = summary_key(summary, kind=kind, extension=extension)
-        self._products.put(key, data, content_type=CONTENT_TYPES[extension])
-        return key
-
     # -- the night ---------------------------------------------------------------------------------
 
     def _summarize_night(self, task: NightTask) -> dict[str, str]:
@@ -206,14 +188,8 @@ class PlotMaker:
                 yield summary
 
         rollup = roll_up(task.camera, task.day_obs, read_summaries(), run=task.run)
-        product_keys = {
-            "rollup": self._put_night_product(
-                task, "rollup", "json", rollup.model_dump_json().encode(), "application/json"
-            )
-        }
-        if task.with_movie:
-            product_keys |= self._make_movie(task, frame_inputs)
-        return product_keys
+        rollup_key = self._put_night_product(task, "rollup", "json", rollup.model_dump_json().encode())
+        return {"rollup": rollup_key} | self._make_movie(task, frame_inputs)
 
     def _make_movie(self, task: NightTask, frame_inputs: Mapping[int, _FrameInput]) -> dict[str, str]:
         exposure_by_key: dict[str, int] = {}
@@ -235,10 +211,8 @@ class PlotMaker:
             height=MAX_FRAME_SIDE_PX + CAPTION_HEIGHT_PX,
         )
         return {
-            "movie": self._put_night_product(task, "movie", "mp4", movie, "video/mp4"),
-            "movie_info": self._put_night_product(
-                task, "movie", "json", info.model_dump_json().encode(), "application/json"
-            ),
+            "movie": self._put_night_product(task, "movie", "mp4", movie),
+            "movie_info": self._put_night_product(task, "movie", "json", info.model_dump_json().encode()),
         }
 
     def _make_frame(self, key: str, caption: str) -> bytes | None:
@@ -248,30 +222,26 @@ class PlotMaker:
             log.warning("movie frame skipped", key=key, error=str(error))
             return None
 
-    def _put_night_product(self, task: NightTask, kind: str, extension: str, data: bytes, content_type: str) -> str:
+    def _put_night_product(self, task: NightTask, kind: str, extension: str, data: bytes) -> str:
         key = night_key(task.camera, task.day_obs, run=task.run, kind=kind, extension=extension)
-        self._products.put(key, data, content_type=content_type)
+        self._products.put(key, data, content_type=CONTENT_TYPES[extension])
         return key
 
 
-class PlotTaskServer:
-    """Runs tasks one at a time, with one `PlotMaker` for each pair of stores."""
+@cache
+def _open_plot_maker(results_url: str, products_url: str) -> PlotMaker:
+    return PlotMaker(open_results(results_url), open_products(products_url))
 
-    def __init__(self) -> None:
-        self._makers: dict[tuple[str, str], PlotMaker] = {}
 
-    def answer(self, line: str) -> str:
-        """Run the task in a line of JSON, and return the response as a line of JSON."""
-        response = PlotProcessResponse()
-        try:
-            request = PlotProcessTask.model_validate_json(line)
-            stores = (request.results_url, request.products_url)
-            if stores not in self._makers:
-                self._makers[stores] = PlotMaker(open_results(request.results_url), open_products(request.products_url))
-            response.products = self._makers[stores].run(request.task)
-        except Exception as error:  # noqa: BLE001 - the error is reported, and the next task still runs
-            response.error = _describe_error(error)
-        return response.model_dump_json()
+def _answer(line: str) -> str:
+    """Run the task in a line of JSON, and return the response as a line of JSON."""
+    response = PlotProcessResponse()
+    try:
+        request = PlotProcessTask.model_validate_json(line)
+        response.products = _open_plot_maker(request.results_url, request.products_url).run(request.task)
+    except Exception as error:  # noqa: BLE001 - the error is reported, and the next task still runs
+        response.error = _describe_error(error)
+    return response.model_dump_json()
 
 
 def _describe_error(error: Exception) -> dict[str, object]:
@@ -287,7 +257,7 @@ def _describe_error(error: Exception) -> dict[str, object]:
 def main() -> None:
     """Run tasks from the parent process until it closes the input."""
     structlog.configure(logger_factory=structlog.PrintLoggerFactory(sys.stderr))
-    serve_lines(PlotTaskServer().answer, niceness=NICENESS, delays=watch_compilations)
+    serve_lines(_answer, niceness=NICENESS, delays=watch_compilations)
 
 
 if __name__ == "__main__":

@@ -27,6 +27,7 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.documents import from_attributes
 from rapid.errors import Retry, StoreError
 from rapid.gather.plot_messages import PLOTS_DURATION_KEY, NightTask, PlotProcessResponse, PlotProcessTask, PlotTask
 from rapid.stores.nightlog.night import compact_summary
@@ -104,13 +105,7 @@ class PlotQueue:
             return
         batch = _make_batch_key(summary)
         self._waiting_tasks.pop(batch.id, None)
-        self._waiting_tasks[batch.id] = PlotTask(
-            camera=summary.camera,
-            exposure=summary.exposure,
-            run=summary.run,
-            pipeline=summary.pipeline,
-            version=summary.version,
-        )
+        self._waiting_tasks[batch.id] = from_attributes(PlotTask, summary)
         self._not_before_s[batch.id] = time.monotonic() + (MAX_PLOT_DELAY_S if summary.is_in_progress else 0.0)
         while len(self._waiting_tasks) > MAX_QUEUE_LENGTH:
             oldest, _ = self._waiting_tasks.popitem(last=False)

@@ -18,9 +18,8 @@ from payloads.measured import Metric, as_finite_float
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
-from rapid.stores.products.naming import summary_key
+from rapid.gather.additions import add_product, add_to_published
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.products.summary_document import put_summary
 from rapid.stores.results.focus import FocusStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -69,12 +68,10 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
         metrics = convert_to_focuser_unit(metrics, focuser)
     summary.metrics |= metrics
     if is_fitted:
-        if sweep[-1] is not summary:
+        if sweep[-1] is not summary:  # Readers expect the result at the last exposure, even if that was made earlier.
             cleared_note = dict.fromkeys(sweep[-1].metrics.keys() & {"focus_note"})
-            _add_to_last_exposure(sweep[-1], cleared_note | metrics, results, products)
-        key = summary_key(summary, kind=SWEEP_POINTS_PRODUCT, extension="json")
-        products.put(key, points.model_dump_json().encode(), content_type="application/json")
-        summary.products[SWEEP_POINTS_PRODUCT] = key
+            add_to_published(sweep[-1], results, products, metrics=cleared_note | metrics)
+        add_product(summary, products, SWEEP_POINTS_PRODUCT, "json", points.model_dump_json().encode())
 
 
 def add_recognised_sweep(summary: ExposureSummary, results: ResultsStore) -> None:
@@ -109,12 +106,4 @@ def add_donut_pair(summary: ExposureSummary, results: ResultsStore, products: Pr
         offset = {"focus_offset_um": compare_pair(pair, load_camera(summary.camera))["focus_offset_um"]}
         summary.metrics |= offset
         if pair[-1] is not summary:
-            _add_to_last_exposure(pair[-1], offset, results, products)
-
-
-def _add_to_last_exposure(
-    last_summary: ExposureSummary, metrics: dict[str, Metric], results: ResultsStore, products: ProductsStore
-) -> None:
-    """Add a group's result to the summary of its last exposure, where readers expect it, even if that was made earlier."""
-    if stored := results.add_to_summary(last_summary, metrics=metrics):
-        put_summary(stored, products, read_stored=results.same_summary)
+            add_to_published(pair[-1], results, products, metrics=offset)

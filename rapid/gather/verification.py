@@ -5,7 +5,7 @@ from pathlib import Path
 from payloads.verification.exposure_report import report_exposure
 from payloads.verification.thresholds import load_thresholds
 from rapid.definitions.camera.store import load_camera
-from rapid.stores.products.naming import summary_key
+from rapid.gather.additions import add_product
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -60,10 +60,5 @@ class VerificationStep:
             for suffix in ("_median", "_scatter"):
                 summary.metrics.pop(f"{name}{suffix}", None)
         summary.metrics |= report.metrics
-        for kind, extension, data, content_type in (
-            ("verification_yaml", "yaml", report.yaml_document, "application/yaml"),
-            ("verification", "json", report.json_document, "application/json"),
-        ):
-            key = summary_key(summary, kind=kind, extension=extension)
-            products.put(key, data, content_type=content_type)
-            summary.products[kind] = key
+        add_product(summary, products, "verification_yaml", "yaml", report.yaml_document)
+        add_product(summary, products, "verification", "json", report.json_document)

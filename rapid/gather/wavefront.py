@@ -21,17 +21,16 @@ from payloads.focus.joint_documents import (
     JointReport,
     SiteInput,
 )
-from payloads.focus.joint_sites import StampKeys, choose_partner, corner_sites, find_stamp_keys, pair_sites
+from payloads.focus.joint_sites import choose_partner, corner_sites, find_stamp_keys, pair_sites
 from payloads.focus.pairs import FocusSide
 from rapid.base.runtime.line_process import ChildProcessFailedError, request_once
 from rapid.base.runtime.tasks import background_tasks
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import PayloadRetryError
+from rapid.gather.additions import add_product, add_to_published
 from rapid.gather.warm_process import WarmProcess
-from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.products.summary_document import put_summary
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -77,17 +76,11 @@ def _find_sites(
     summary: ExposureSummary, partner: ExposureSummary | None, results: ResultsStore
 ) -> dict[str, tuple[str, str]]:
     """Return the product keys of the extra- and intra-focal donut stamps for each site of an exposure or a pair."""
-
-    def read_donut_stamps(exposure: int) -> StampKeys:
-        return find_stamp_keys(
-            results.results(exposure, camera=summary.camera, run=summary.run, pipeline=summary.pipeline)
-        )
-
     if summary.image_type != ImageType.CWFS.value:
-        return corner_sites(summary.camera, read_donut_stamps(summary.exposure))
+        return corner_sites(summary.camera, find_stamp_keys(results.results_of(summary)))
     if partner is None:
         return {}
-    own_stamps, partner_stamps = read_donut_stamps(summary.exposure), read_donut_stamps(partner.exposure)
+    own_stamps, partner_stamps = (find_stamp_keys(results.results_of(one)) for one in (summary, partner))
     extra, intra = (
         (own_stamps, partner_stamps) if find_focus_side(summary) is FocusSide.EXTRA else (partner_stamps, own_stamps)
     )
@@ -135,12 +128,9 @@ class WavefrontStep:
             return
         # Workers take the newest exposure first, so the earlier exposure of a pair may finish last. The result is always
         # stored with the later exposure.
-        partner_additions = partner.model_copy(update={"metrics": {PARTNER_METRIC: summary.exposure}, "products": {}})
-        self._fit(partner_additions, sites, products)
-        if stored := results.add_to_summary(
-            partner, metrics=partner_additions.metrics, products=partner_additions.products
-        ):
-            put_summary(stored, products, read_stored=results.same_summary)
+        draft = partner.model_copy(update={"metrics": {PARTNER_METRIC: summary.exposure}, "products": {}})
+        self._fit(draft, sites, products)
+        add_to_published(partner, results, products, metrics=draft.metrics, products=draft.products)
 
     def _fit(self, summary: ExposureSummary, sites: dict[str, tuple[str, str]], products: ProductsStore) -> None:
         with tempfile.TemporaryDirectory(prefix="rapid-wavefront-") as name:
@@ -158,7 +148,10 @@ class WavefrontStep:
             if report is None:
                 summary.metrics["wavefront_note"] = "the joint fit failed; see the gather's log"
                 return
-            self._store_results(summary, products, report, folder)
+            summary.metrics |= report.metrics()
+            add_product(summary, products, REPORT_PRODUCT, "json", report.model_dump_json().encode())
+            if (path := folder / DONUTS_PRODUCT).exists():
+                add_product(summary, products, DONUTS_PRODUCT, "npz", path.read_bytes())
 
     def stop(self) -> None:
         """Kill the running fits, so that other processes take over their summaries. Call this from any thread."""
@@ -183,13 +176,3 @@ class WavefrontStep:
         except ChildProcessFailedError as error:
             log.error("joint wavefront failed", error=error.message)
             return None
-
-    @staticmethod
-    def _store_results(summary: ExposureSummary, products: ProductsStore, report: JointReport, folder: Path) -> None:
-        summary.metrics |= report.metrics()
-        key = summary_key(summary, kind=REPORT_PRODUCT, extension="json")
-        products.put(key, report.model_dump_json().encode(), content_type="application/json")
-        summary.products[REPORT_PRODUCT] = key
-        if (path := folder / DONUTS_PRODUCT).exists():
-            summary.products[DONUTS_PRODUCT] = key = summary_key(summary, kind=DONUTS_PRODUCT, extension="npz")
-            products.put(key, path.read_bytes(), content_type="application/octet-stream")

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 import structlog
 
 from rapid.definitions.camera.models import Camera
-from rapid.errors import NotFoundError, PayloadError, RapidError, RawError, Retry, StoreError, WrongCameraError
+from rapid.errors import NotFoundError, PayloadError, RapidError, Retry, StoreError, WrongCameraError
 from rapid.ingest.decide import IngestFailureKind
 from rapid.ingest.files import FileHandler, FileRule, FoundFile, fill_template, find_rule, is_day_obs, load_handler
 from rapid.ingest.inspect_raw import inspect_raw, read_size
@@ -60,18 +60,14 @@ class ButlerWriter:
     ) -> None:
         self._camera = camera
         self._open_repository = open_repository
-        self._run = run
+        self.run = run
+        """RUN collection of raws."""
         self._transfer = transfer
         self._formatter = formatter
         self._rules = rules
         self._handlers: dict[str, FileHandler | None] = {rule.pattern: load_handler(rule) for rule in rules}
         self._repository: Repository | None = None
         self._raw_datasets: RawDatasets | None = None
-
-    @property
-    def run(self) -> str:
-        """RUN collection of raws."""
-        return self._run
 
     def open(self) -> None:
         """Open the repository if it is not open.
@@ -87,7 +83,7 @@ class ButlerWriter:
             if self._repository is None:
                 self._repository = self._open_repository()
             self._raw_datasets = RawDatasets(
-                self._repository, run=self._run, transfer=self._transfer, formatter=self._formatter
+                self._repository, run=self.run, transfer=self._transfer, formatter=self._formatter
             )
 
     def close(self) -> None:
@@ -108,8 +104,6 @@ class ButlerWriter:
                 item.header, item.size_bytes = inspect_raw(item.uri, self._camera, item.size_bytes)
             if item.header.info.detector not in self._camera.by_id:
                 raise WrongCameraError(f"{self._camera.name} has no detector {item.header.info.detector_name}")
-        except (RawError, PayloadError) as error:
-            return IngestOutcome(item, failure=IngestFailureKind.BAD_FILE, code=error.code, reason=error.message)
         except NotFoundError as error:
             return IngestOutcome(item, failure=IngestFailureKind.REFUSED, code="file_gone", reason=error.message)
         except StoreError as error:

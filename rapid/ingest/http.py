@@ -5,7 +5,7 @@ After a 200 response no accepted file can be lost: it is either queued in Redis,
 
 import asyncio
 import json
-from collections.abc import Sequence
+from collections import Counter
 from dataclasses import dataclass
 from typing import Any
 
@@ -134,16 +134,12 @@ class NotificationEndpoint:
         ValueError
             Raised if the body is not a batch.
         """
-        receipts = []
-        n_bad = 0
-        for value in await asyncio.to_thread(
-            lambda: [_extract_notification(record) for record in _parse_records(body)]
-        ):
-            if value is None:
-                n_bad += 1
-            else:
-                receipts.append(await self.accept(value, given=given))
-        return _sum_receipts([*receipts, NotificationReceipt(n_bad=n_bad)])
+        values = await asyncio.to_thread(lambda: [_extract_notification(record) for record in _parse_records(body)])
+        total = Counter(n_bad=values.count(None))
+        for value in values:
+            if value is not None:
+                total.update(vars(await self.accept(value, given=given)))
+        return NotificationReceipt(**total)
 
 
 def _parse_records(body: bytes) -> list[Any]:
@@ -162,22 +158,11 @@ def _parse_records(body: bytes) -> list[Any]:
 
 def _extract_notification(record: Any) -> str | None:
     """Return the notification in a record as text; None if it has none."""
-    if not isinstance(record, dict):
-        return None
     try:
         value = KafkaRecord.model_validate(record).value
     except ValidationError:
         return None
     return json.dumps(value) if isinstance(value, dict) else value if isinstance(value, str) else None
-
-
-def _sum_receipts(receipts: Sequence[NotificationReceipt]) -> NotificationReceipt:
-    return NotificationReceipt(
-        sum(receipt.n_taken for receipt in receipts),
-        sum(receipt.n_ignored for receipt in receipts),
-        sum(receipt.n_bad for receipt in receipts),
-        sum(receipt.n_refused for receipt in receipts),
-    )
 
 
 def ingest_router(endpoint: NotificationEndpoint) -> APIRouter:

@@ -75,14 +75,9 @@ class OutcomeRecorder:
         return to_retry
 
     async def _announce(self, exposure_id: int, dataset_type: str, outcomes: Iterable[IngestOutcome]) -> None:
-        to_announce = {
-            self._get_detector(outcome)
-            for outcome in outcomes
-            if outcome.final_state is not FinalState.ALREADY_INGESTED
-        }
-        already_ingested = {
-            self._get_detector(outcome) for outcome in outcomes if outcome.final_state is FinalState.ALREADY_INGESTED
-        } - to_announce
+        states = [(one.item.header.info.detector, one.final_state) for one in outcomes if one.item.header is not None]
+        to_announce = {detector for detector, state in states if state is not FinalState.ALREADY_INGESTED}
+        already_ingested = {detector for detector, _ in states} - to_announce
         if already_ingested:
             # These may never have been announced: the process that ingested them was killed, or it was other software.
             to_announce |= already_ingested - await self._job_queue.execute(
@@ -98,11 +93,6 @@ class OutcomeRecorder:
             run=self._run,
         )
         await self._job_queue.execute(store.announce_ingested, message)
-
-    @staticmethod
-    def _get_detector(outcome: IngestOutcome) -> int:
-        assert outcome.item.header is not None  # noqa: S101 - only raws are announced
-        return outcome.item.header.info.detector
 
     async def _finish(self, outcome: IngestOutcome) -> None:
         """Record the outcome of a file and remove it from its list."""

@@ -104,6 +104,8 @@ class Ingester:
         self._batching = batching or IngestBatchSettings()
         self._metrics = metrics or IngestMetrics()
         self._recorder = OutcomeRecorder(camera, job_queue, run=writer.run, metrics=self._metrics)
+        self.counts: Mapping[str, int] = self._recorder.counts
+        """Files finished since the start, by outcome."""
         self._inbox = IngestQueue()
         self._current_batch: list[IngestItem] = []
         self._error: str | None = None
@@ -113,11 +115,6 @@ class Ingester:
         self._header_pool = ThreadPoolExecutor(N_HEADER_THREADS, thread_name_prefix="header")
         self.ready = asyncio.Event()
         """Set once the repository is open."""
-
-    @property
-    def counts(self) -> Mapping[str, int]:
-        """Files finished since the start, by outcome."""
-        return self._recorder.counts
 
     async def run(self, stop: asyncio.Event) -> None:
         """Ingest until ``stop`` is set. The current batch is finished first.
@@ -215,16 +212,13 @@ class Ingester:
         for item in items:
             if id(item) not in decided_ids and self._writer.has_external_handler(item):
                 try:
-                    was_handled = await self._job_queue.execute(store.was_handled, item.uri, _make_fingerprint(item))
+                    if await self._job_queue.execute(store.was_handled, item.uri, _make_fingerprint(item)):
+                        outcomes.append(IngestOutcome(item, final_state=FinalState.ALREADY_INGESTED))
                 except StoreError as error:
                     outcomes.append(
                         IngestOutcome(item, failure=IngestFailureKind.OUTAGE, code=error.code, reason=error.message)
                     )
-                    decided_ids.add(id(item))
-                    continue
-                if was_handled:
-                    outcomes.append(IngestOutcome(item, final_state=FinalState.ALREADY_INGESTED))
-                    decided_ids.add(id(item))
+        decided_ids = {id(outcome.item) for outcome in outcomes}
         remaining = [item for item in items if id(item) not in decided_ids]
         if remaining:
             outcomes += await loop.run_in_executor(self._butler_thread, self._writer.ingest, remaining)

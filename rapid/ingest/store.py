@@ -11,7 +11,7 @@ from dataclasses import dataclass
 
 from pydantic import ValidationError
 
-from rapid.board.dispatch.redis_operation import Command, RedisOperation, follow_stream, read_newest_id
+from rapid.board.dispatch.redis_operation import Command, RedisOperation, decode_pairs, follow_stream, read_newest_id
 from rapid.ingest.models import FailedFileRecord, IngestedMessage, IngestStatus
 
 QUEUE_KEY = "ingest_queue"
@@ -206,10 +206,9 @@ def follow_ingested(
     for entry_id, fields_and_values in (
         yield from follow_stream(f"{prefix}{INGESTED_STREAM_KEY}", after_id, timeout_s=timeout_s, limit=limit)
     ):
-        fields = dict(zip(fields_and_values[::2], fields_and_values[1::2], strict=True))
         name = entry_id.decode()
         try:
-            message = IngestedMessage.model_validate_json(fields.get(b"data", b""))
+            message = IngestedMessage.model_validate_json(decode_pairs(fields_and_values).get(b"data", b""))
         except ValidationError:
             continue  # written by another version
         messages.append((name, message.model_copy(update={"at_ms": int(name.partition("-")[0])})))

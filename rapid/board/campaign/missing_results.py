@@ -12,7 +12,7 @@ from rapid.board.campaign.plan import CampaignExposure, Listing, choose_exposure
 from rapid.board.campaign.records import check_run
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import PROMPT
-from rapid.definitions.camera.models import Camera, DetectorPurpose
+from rapid.definitions.camera.models import Camera
 from rapid.documents import FrozenModel
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import DetectorState, ExposureSummary
@@ -168,15 +168,10 @@ def _explain_detectors_not_in_summary(
     elif has_summary:
         # The run of a request has only the requested detectors.
         detectors_with_raw = set()
-    science_detectors = {
-        detector for detector in detectors_with_raw if camera.by_id[detector].purpose is DetectorPurpose.SCIENCE
-    }
-    unaccounted_reasons = dict.fromkeys(detectors_with_raw - accounted_detectors, NO_SUMMARY_REASON)
+    unaccounted = detectors_with_raw - accounted_detectors
     if has_summary:
-        unaccounted_reasons = {
-            detector: NOT_EXPECTED_REASON for detector in unaccounted_reasons if detector in science_detectors
-        }
-    return unaccounted_reasons
+        return dict.fromkeys(unaccounted & camera.science_ids, NOT_EXPECTED_REASON)
+    return dict.fromkeys(unaccounted, NO_SUMMARY_REASON)
 
 
 def _make_missing_results(

@@ -7,7 +7,6 @@ each connection the listener must read the keys themselves.
 
 import contextlib
 from collections.abc import AsyncGenerator, AsyncIterator
-from dataclasses import dataclass
 from typing import Any
 
 import redis.asyncio
@@ -33,21 +32,6 @@ CONFIGURATION_HINT = (
 )
 
 _IGNORED_EVENTS = {b"del", b"unlink", b"expired", b"evicted", b"expire", b"persist"}
-
-
-@dataclass(frozen=True, slots=True)
-class Connected:
-    """The listener has connected or reconnected, so the caller must read the keys that were set in the meantime."""
-
-    is_enabled: bool | None
-    """Whether the server sends events; None if that is not known."""
-
-
-@dataclass(frozen=True, slots=True)
-class KeySet:
-    """A key was written."""
-
-    key: str
 
 
 class KeyspaceListener:
@@ -76,8 +60,11 @@ class KeyspaceListener:
         for client in list_clients(self._client):
             await client.aclose()
 
-    async def listen(self) -> AsyncGenerator[Connected | KeySet, None]:
-        """Yield events without end: `Connected` at first and after each lost connection, then the keys that are set."""
+    async def listen(self) -> AsyncGenerator[str | None, None]:
+        """Yield the keys that are set, without end.
+
+        None comes first and after each lost connection. The caller must then read the keys that were set meanwhile.
+        """
         outage = Outage("keyspace events cannot be received", first_s=INITIAL_BACKOFF_S)
         while True:
             subscription = self._client.pubsub()
@@ -85,11 +72,11 @@ class KeyspaceListener:
                 async with contextlib.aclosing(subscription):
                     async with reply_timeout(2 * READ_TIMEOUT_S):
                         await subscription.psubscribe(self._channel_pattern)
-                        connected = Connected(await self._enable_events())
-                    yield connected
+                        await self._enable_events()
+                    yield None
                     outage.record_success()
                     async for key in self._read_keys(subscription):
-                        yield KeySet(key)
+                        yield key
             except (RedisError, TimeoutError) as error:
                 await outage.back_off(StoreError(str(error)))
 
@@ -104,16 +91,11 @@ class KeyspaceListener:
             if message and message["type"] == "pmessage" and message["data"] not in _IGNORED_EVENTS:
                 yield message["channel"].decode(errors="replace").split(":", 1)[1]
 
-    async def _enable_events(self) -> bool | None:
+    async def _enable_events(self) -> None:
         try:
-            flags = await self._client.config_get("notify-keyspace-events")
-            current_flags = str(flags.get("notify-keyspace-events", ""))
-            if "K" in current_flags and ("$" in current_flags or "A" in current_flags):
-                return True
-            await self._client.config_set(
-                "notify-keyspace-events", "".join(dict.fromkeys(current_flags + REQUIRED_FLAGS))
-            )
+            setting = await self._client.config_get("notify-keyspace-events")
+            flags = str(setting.get("notify-keyspace-events", ""))
+            if "K" not in flags or ("$" not in flags and "A" not in flags):
+                await self._client.config_set("notify-keyspace-events", "".join(dict.fromkeys(flags + REQUIRED_FLAGS)))
         except RedisError as error:
             log.info("the server's keyspace events cannot be configured from here", error=str(error))
-            return None
-        return True

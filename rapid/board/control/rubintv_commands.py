@@ -13,7 +13,7 @@ import structlog
 
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import cancel, run_until_first_ends
-from rapid.board.control.keyspace import CONFIGURATION_HINT, Connected, KeyspaceListener
+from rapid.board.control.keyspace import CONFIGURATION_HINT, KeyspaceListener
 from rapid.board.control.models import ControlDocument
 from rapid.board.control.rubintv_protocol import (
     CONTROLS,
@@ -99,9 +99,9 @@ class RubinTVCommands:
         event_check_task: asyncio.Task[None] | None = None
         is_first_connection = True
         try:
-            async with contextlib.aclosing(listener.listen()) as events:
-                async for event in events:
-                    if isinstance(event, Connected):
+            async with contextlib.aclosing(listener.listen()) as set_keys:
+                async for set_key in set_keys:
+                    if set_key is None:  # the listener has connected
                         await self._log_store_errors(self._write_all_readbacks())
                         for key in KNOWN_KEYS:
                             # A reset that was ordered before this head became the leader is no longer needed.
@@ -112,8 +112,8 @@ class RubinTVCommands:
                         event_check_task = event_check_task or asyncio.create_task(self._check_keyspace_events())
                         continue
                     self._event_received.set()
-                    if not event.key.endswith((READBACK, "_STATE")):
-                        await self._log_store_errors(self._execute_key(event.key, may_predate_election=False))
+                    if not set_key.endswith((READBACK, "_STATE")):
+                        await self._log_store_errors(self._execute_key(set_key, may_predate_election=False))
         finally:
             await cancel(event_check_task)
             await listener.close()

@@ -10,6 +10,7 @@ camera, image type ``cwfs``), SFM single-frame measurement, and STEP1B the step 
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
+from enum import StrEnum
 from types import MappingProxyType
 from typing import Any
 
@@ -85,27 +86,23 @@ def format_rejection(reason: str) -> str:
     return f"REJECTED: {' '.join(first_line.split())}"[:MAX_READBACK_LENGTH]
 
 
-def _parse_visit_mode(text: str, _camera: Camera, _registry: PipelineRegistry) -> str:
-    try:
-        return VisitMode(text).value
-    except ValueError:
-        raise ConfigurationError(
-            "visit_mode", f"{text!r} is none of CONSTANT, ALTERNATING, ALTERNATING_IN_TWOS"
-        ) from None
+def _make_mode_parser(field: str, modes: type[StrEnum], names: str) -> Callable[[str, Camera, PipelineRegistry], str]:
+    def read(text: str, _camera: Camera, _registry: PipelineRegistry) -> str:
+        try:
+            return modes(text).value
+        except ValueError:
+            raise ConfigurationError(field, f"{text!r} is none of {names}") from None
+
+    return read
+
+
+_parse_visit_mode = _make_mode_parser("visit_mode", VisitMode, "CONSTANT, ALTERNATING, ALTERNATING_IN_TWOS")
+_parse_worker_mode = _make_mode_parser("worker_mode", WorkerMode, "WAITING, CONSUMING, PREEMPTING (MURDEROUS)")
 
 
 def _format_visit_mode(state: ControlState, _camera: Camera, _registry: PipelineRegistry) -> str:
     alternates_in_twos = state.visit_mode is VisitMode.ALTERNATING_BY_TWOS
     return "ALTERNATING_IN_TWOS" if alternates_in_twos else state.visit_mode.value.upper()
-
-
-def _parse_worker_mode(text: str, _camera: Camera, _registry: PipelineRegistry) -> str:
-    try:
-        return WorkerMode(text).value
-    except ValueError:
-        raise ConfigurationError(
-            "worker_mode", f"{text!r} is none of WAITING, CONSUMING, PREEMPTING (MURDEROUS)"
-        ) from None
 
 
 def _parse_witness_detector(text: str, camera: Camera, _registry: PipelineRegistry) -> int:

@@ -98,7 +98,8 @@ def validate_state(state: ControlState, camera: Camera, registry: PipelineRegist
             "witness_detector", f"{camera.name} has no detector {state.witness_detector} ({known_ids})"
         )
     for exposure_id in sorted(state.guaranteed):
-        _check_exposure_id("guaranteed", exposure_id)
+        if not has_plausible_date(exposure_id):
+            raise ConfigurationError("guaranteed", f"{exposure_id} is not an exposure id: day_obs * 100000 + seq_num")
 
 
 def check_pattern(field: str, text: str, camera: Camera, saved_patterns: Mapping[str, str]) -> frozenset[int]:
@@ -194,11 +195,6 @@ def _check_values(patch: Mapping[str, Any], model: type[BaseModel] | None, path:
             isinstance(item, bool) for item in (value if isinstance(value, list) else [value])
         ):
             raise ConfigurationError(f"{path}{name}"[:200] or "change", "cannot be true or false")
-
-
-def _check_exposure_id(field: str, exposure_id: int) -> None:
-    if not has_plausible_date(exposure_id):
-        raise ConfigurationError(field, f"{exposure_id} is not an exposure id: day_obs * 100000 + seq_num")
 
 
 def _convert_validation_error(error: ValidationError) -> ConfigurationError:

@@ -7,7 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from rapid.documents import FrozenModel
+from rapid.documents import FrozenModel, from_attributes
 from rapid.stores.results.models import CalibRecord, CalibState
 
 MAX_CALIBS = 5000
@@ -37,10 +37,4 @@ class CalibStatus(FrozenModel):
     @classmethod
     def of(cls, record: CalibRecord) -> "CalibStatus":
         """Return the status of a calib's record."""
-        return cls(
-            calib_id=record.calib_id,
-            state=record.state,
-            outcome=record.outcome,
-            failures=tuple(record.failures),
-            is_overridden=record.is_overridden,
-        )
+        return from_attributes(cls, record)

@@ -11,7 +11,6 @@ from payloads.verification.decide import VerificationTarget, combine_detector_re
 from payloads.verification.layout import detector_layout, exposure_layout
 from payloads.verification.models import ExposureVerification, Outcome, Subject, Verification
 from payloads.verification.thresholds import load_thresholds
-from rapid.board.requests.calib_actions import MAX_CALIBS as MAX_CALIBS  # others import it from here
 from rapid.board.requests.calib_actions import CalibAction, CalibStatus
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
@@ -113,14 +112,6 @@ def reject_calibs(
         results.set_calib_state(camera, calib_id, CalibState.REJECTED, author=author, reason=reason)
         for calib_id in unique_ids
     ]
-
-
-def withdraw_calibs(
-    results: ResultsStore, camera: str, calib_ids: Iterable[str], *, author: str, reason: str
-) -> list[CalibRecord]:
-    """Withdraw bad calibs, in the same way as `reject_calibs`."""
-    unique_ids = _check_ids_and_reason(results, camera, calib_ids, reason=reason, state=CalibState.WITHDRAWN)
-    return withdraw(results, camera, unique_ids, author=author, reason=reason)
 
 
 def _check_ids_and_reason(
@@ -256,5 +247,6 @@ def act_on_calibs(
     elif action == "reject":
         reject_calibs(results, camera.name, unique_ids, author=author, reason=reason)
     else:
-        withdraw_calibs(results, camera.name, unique_ids, author=author, reason=reason)
+        _check_ids_and_reason(results, camera.name, unique_ids, reason=reason, state=CalibState.WITHDRAWN)
+        withdraw(results, camera.name, unique_ids, author=author, reason=reason)
     return [CalibStatus.of(results.calib(camera.name, calib_id)) for calib_id in unique_ids]

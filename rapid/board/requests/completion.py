@@ -4,7 +4,7 @@ Completeness compares sets, not counts: the indices of a group's exposures (head
 detectors of an exposure. So an exposure that is repeated with the same index does not count for another index.
 """
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable
 from enum import StrEnum
 
 from pydantic import Field
@@ -50,13 +50,12 @@ class MissingInputs(FrozenModel):
         if self.n_exposures is None:
             parts.append("exposures (their number is unknown)")
         elif self.n_exposures:
-            names_text = _format_names(self.exposures) if self.exposures else ""
+            names_text = format_names(self.exposures) if self.exposures else ""
             if self.indices:
-                names_text = f"CURINDEX {_format_names(self.indices)}"
-            noun = "exposure" if self.n_exposures == 1 else "exposures"
-            parts.append(f"{self.n_exposures} {noun}{f' ({names_text})' if names_text else ''}")
+                names_text = f"CURINDEX {format_names(self.indices)}"
+            parts.append(pluralize(self.n_exposures, "exposure") + (f" ({names_text})" if names_text else ""))
         parts += [
-            f"{len(names)} raw{'s' if len(names) > 1 else ''} of {exposure_id} ({_format_names(names)})"
+            f"{pluralize(len(names), 'raw')} of {exposure_id} ({format_names(names)})"
             for exposure_id, names in list(self.raws.items())[:3]
         ]
         if len(self.raws) > 3:
@@ -64,10 +63,11 @@ class MissingInputs(FrozenModel):
         return ", ".join(parts)
 
 
-def _format_names(names: Iterable[object]) -> str:
+def format_names(names: Iterable[object], *, limit: int = MAX_NAMES_SHOWN) -> str:
+    """Return the first names of a list, and the number of the others."""
     texts = [str(name) for name in names]
-    more_suffix = f" and {len(texts) - MAX_NAMES_SHOWN} more" if len(texts) > MAX_NAMES_SHOWN else ""
-    return ", ".join(texts[:MAX_NAMES_SHOWN]) + more_suffix
+    more_suffix = f" and {len(texts) - limit} more" if len(texts) > limit else ""
+    return ", ".join(texts[:limit]) + more_suffix
 
 
 def missing_indices(indices: Iterable[int | None], size: int) -> tuple[int, ...]:
@@ -105,20 +105,3 @@ def missing_raws(
     else:
         return ()  # unknown detectors cannot be missing
     return tuple(sorted(expected - set(arrived)))
-
-
-def find_missing(
-    *,
-    n_arrived: int,
-    n_wanted: int | None,
-    missing: Collection[int],
-    indices: Collection[int],
-    raws: Mapping[int, tuple[str, ...]],
-) -> MissingInputs:
-    """Return the missing exposures and raws of a request."""
-    return MissingInputs(
-        exposures=tuple(missing)[:MAX_LISTED],
-        indices=tuple(indices)[:MAX_LISTED],
-        n_exposures=None if n_wanted is None else max(n_wanted - n_arrived, 0),
-        raws={str(exposure_id): names for exposure_id, names in sorted(raws.items()) if names},
-    )

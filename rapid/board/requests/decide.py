@@ -3,7 +3,7 @@
 This module has no I/O: the caller supplies the known exposures and the time.
 """
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import date, timedelta
 
@@ -80,12 +80,7 @@ def find_members(
         does not displace one of them.
     """
     if select.exposures is not None:
-        listed_ids = select.listed()
-        return RequestExposures(
-            tuple(exposure_id for exposure_id in listed_ids if exposure_id in known_exposures),
-            tuple(exposure_id for exposure_id in listed_ids if exposure_id not in known_exposures),
-            len(listed_ids),
-        )
+        return _find_listed(select.listed(), known_exposures)
     if select.sequence is not None:
         # `of` is the id of any exposure of the sequence.
         return _find_sequence_members(select.sequence.of, known_exposures)
@@ -131,12 +126,13 @@ def _find_sequence_members(member_id: int, known_exposures: Mapping[int, Exposur
     index, size = metadata.group_index, metadata.group_size
     if not index or not size or index > size:
         return RequestExposures((member_id,), (), 1)  # without a valid index and size, it is a sequence of one
-    sequence_ids = range(member_id - index + 1, member_id - index + 1 + size)
-    return RequestExposures(
-        tuple(exposure_id for exposure_id in sequence_ids if exposure_id in known_exposures),
-        tuple(exposure_id for exposure_id in sequence_ids if exposure_id not in known_exposures),
-        size,
-    )
+    return _find_listed(range(member_id - index + 1, member_id - index + 1 + size), known_exposures)
+
+
+def _find_listed(ids: Sequence[int], known_exposures: Mapping[int, ExposureMetadata]) -> RequestExposures:
+    members = tuple(exposure_id for exposure_id in ids if exposure_id in known_exposures)
+    missing = tuple(exposure_id for exposure_id in ids if exposure_id not in known_exposures)
+    return RequestExposures(members, missing, len(ids))
 
 
 def explain_permanently_missing(exposure_id: int, *, newest: int | None, today: int) -> str | None:
@@ -185,12 +181,6 @@ def decide_state(*, is_complete: bool, n_targets: int, n_ended: int) -> RequestS
     return RequestState.RUNNING
 
 
-def locate_first_missing(missing: Iterable[int], listed_ids: tuple[int, ...]) -> str:
-    """Return the dotted path of the first missing exposure in the request, for an error message."""
-    first = next(iter(missing), None)
-    return f"select.exposures.{listed_ids.index(first)}" if first in listed_ids else "select"
-
-
 def may_belong(select: Selection, metadata: ExposureMetadata, *, after: int, chosen: tuple[int, ...]) -> bool:
     """Whether a new exposure belongs to a selection, judged by its own header."""
     if metadata.exposure_id in chosen:
@@ -200,12 +190,10 @@ def may_belong(select: Selection, metadata: ExposureMetadata, *, after: int, cho
     if select.group is not None:
         return metadata.group_id == select.group.group_id and _is_of_type(metadata, select.group.image_type)
     if select.sequence is not None:
-        member_id, index, size = select.sequence.of, metadata.group_index, metadata.group_size
-        if member_id == metadata.exposure_id:
+        if select.sequence.of == metadata.exposure_id:
             return True
-        return bool(index and size) and metadata.exposure_id - (index or 0) < member_id <= metadata.exposure_id - (
-            index or 0
-        ) + (size or 0)
+        index, size = metadata.group_index, metadata.group_size
+        return bool(index and size and 0 < select.sequence.of - (metadata.exposure_id - index) <= size)
     if select.next is None:
         return False
     return (

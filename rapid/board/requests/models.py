@@ -22,6 +22,7 @@ from rapid.board.requests.selection import FIELDS_OF_KINDS, Selection
 from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.models import NAME as PIPELINE_NAME
+from rapid.documents import from_attributes
 
 MAX_DEADLINE_S = 7 * 86400.0
 DEFAULT_DEADLINE_S = 3600.0
@@ -279,14 +280,7 @@ class RequestChange(RequestModel):
     @classmethod
     def of(cls, record: RequestRecord) -> "RequestChange":
         """Return the change that leads to a record."""
-        return cls(
-            request_id=record.request_id,
-            state=record.state,
-            version=record.version,
-            progress=record.progress,
-            label=record.spec.label if record.spec else "",
-            error=record.error,
-        )
+        return from_attributes(cls, record, label=record.spec.label if record.spec else "")
 
 
 def request_schema() -> dict[str, Any]:

@@ -18,9 +18,8 @@ QUERY_FIELD = "environment.DATA_QUERY"
 MAX_QUERY_LENGTH = 20_000
 
 _TOKEN = re.compile(r"\s*(?:(\d+\.\.\d+(?::\d+)?)|(\d+)|('[^']*'|\"[^\"]*\")|([A-Za-z_][\w.]*)|([=(),]))")
-_EXPOSURE_NAMES = frozenset({"exposure", "visit", "exposure.id", "visit.id"})
 _DIMENSION_BY_NAME = {
-    **dict.fromkeys(_EXPOSURE_NAMES, "exposure"),
+    **dict.fromkeys(("exposure", "visit", "exposure.id", "visit.id"), "exposure"),
     **dict.fromkeys(("detector", "detector.id"), "detector"),
     "instrument": "instrument",
     **dict.fromkeys(("day_obs", "exposure.day_obs", "visit.day_obs"), "day_obs"),

@@ -89,19 +89,11 @@ def _convert_validation_error(error: ValidationError) -> BadRequestError:
         return BadRequestError(".".join(path)[:200], describe_error(dict(deepest_error), RequestSpec))
     # Validators that check several fields put the field's name at the start of the message: "run: prompt is ...".
     field, colon, reason_without_field = reason.partition(": ")
-    if (
-        deepest_error["type"] == "value_error"
-        and colon
-        and field.replace(".", "").replace("_", "").isalnum()
-        and " " not in field
-    ):
+    if deepest_error["type"] == "value_error" and colon and field.replace(".", "").replace("_", "").isalnum():
         path, reason = [*path, field], reason_without_field
     elif isinstance(value, str | int | float) and not isinstance(value, bool):
-        reason += (
-            f", not {str(value)[:MAX_QUOTED_LENGTH]!r}"
-            if isinstance(value, str)
-            else f", not {str(value)[:MAX_QUOTED_LENGTH]}"
-        )
+        quoted = str(value)[:MAX_QUOTED_LENGTH]
+        reason += f", not {quoted!r}" if isinstance(value, str) else f", not {quoted}"
     return BadRequestError(".".join(path)[:200] or "request", reason)
 
 

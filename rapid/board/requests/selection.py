@@ -1,13 +1,14 @@
 """Selections: what a processing request applies to, which also decides its kind. A *calib* is a calibration product."""
 
-from collections.abc import Container, Iterator
+from collections.abc import Container, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import chain
 from typing import Annotated
 
 from pydantic import BeforeValidator, Field, model_validator
 
 from rapid.board.requests.calib_actions import MAX_CALIBS, CalibAction
-from rapid.board.requests.campaigns import CampaignSelection
+from rapid.board.requests.campaigns import CampaignSelection, IdRange
 from rapid.board.requests.message import ExposureId, RequestModel, added_field, read_range
 from rapid.board.requests.time_span import TimeSpan
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
@@ -17,16 +18,11 @@ MAX_EXPOSURES = 1000
 """Maximum number of exposures in a request, enough for a long night."""
 
 
-class ExposureRange(RequestModel):
+class ExposureRange(IdRange):
     """Exposures from one id to another, both included, of one night."""
 
-    first: ExposureId
-    last: ExposureId
-
     @model_validator(mode="after")
-    def _check_order(self) -> "ExposureRange":
-        if self.last < self.first:
-            raise ValueError(f"the last exposure, {self.last}, is before the first, {self.first}")
+    def _check_extent(self) -> "ExposureRange":
         if exposure_id_to_day_obs(self.last) != exposure_id_to_day_obs(self.first):
             raise ValueError("a range must lie within one night; give one for each night")
         if self.last - self.first >= MAX_EXPOSURES:
@@ -184,9 +180,7 @@ class Selection(RequestModel):
         set_fields = [name for name, value in self if value is not None]
         if len(set_fields) != 1:
             raise ValueError(f"give exactly one of {', '.join(KINDS)}; got {', '.join(set_fields) or 'none'}")
-        n_exposures = sum(
-            item.last - item.first + 1 if isinstance(item, ExposureRange) else 1 for item in self.exposures or ()
-        )
+        n_exposures = sum(map(len, self._list_ranges()))
         if n_exposures > MAX_EXPOSURES:
             raise ValueError(f"{n_exposures} exposures are too many; {MAX_EXPOSURES} at most")
         return self
@@ -199,10 +193,7 @@ class Selection(RequestModel):
         >>> Selection.model_validate({"exposures": ["2026112000010-2026112000090"]}).without_gaps({2026112000050}).listed()
         (2026112000010, 2026112000050, 2026112000090)
         """
-        item_bounds = [
-            (item.first, item.last) if isinstance(item, ExposureRange) else (item,) for item in self.exposures or ()
-        ]
-        endpoints = {exposure_id for bounds in item_bounds for exposure_id in bounds}
+        endpoints = {end for ids in self._list_ranges() for end in (ids[0], ids[-1])}
         kept = tuple(
             exposure_id for exposure_id in self.listed() if exposure_id in endpoints or exposure_id in existing
         )
@@ -210,12 +201,11 @@ class Selection(RequestModel):
 
     def listed(self) -> tuple[int, ...]:
         """Return the listed exposure ids without repetitions, in the order of the list."""
+        return tuple(dict.fromkeys(chain.from_iterable(self._list_ranges())))
 
-        def expand() -> Iterator[int]:
-            for item in self.exposures or ():
-                yield from range(item.first, item.last + 1) if isinstance(item, ExposureRange) else (item,)
-
-        return tuple(dict.fromkeys(expand()))
+    def _list_ranges(self) -> Iterator[Sequence[int]]:
+        for item in self.exposures or ():
+            yield range(item.first, item.last + 1) if isinstance(item, ExposureRange) else (item,)
 
 
 KINDS = {

@@ -85,8 +85,8 @@ def find_build_inputs(
     min_inputs
         Minimum number of usable exposures. The default depends on the kind of calib.
     """
-    newest_results = results.results(exposure_ids[-1], camera=camera.name)
-    raws = _collect_raws(newest_results)
+    newest = results.results(exposure_ids[-1], camera=camera.name)
+    raws = {result.detector: result.provenance.raw for result in newest if not result.pipeline.startswith("build_")}
     excluded = _find_exclusions(results, camera, exposure_ids)
     candidates = raws.keys() | excluded.keys()
     selected = {
@@ -237,12 +237,6 @@ def _choose_input_calibs(
 def _list_applied_kinds(pipeline: str) -> list[str]:
     """Return the kinds of calibs that a build pipeline applies to its inputs, except those that depend on the filter."""
     return [name for name in calib_kind(pipeline.removeprefix("build_")).needs if not calib_kind(name).is_per_filter]
-
-
-def _collect_raws(newest_results: list[DetectorResult]) -> dict[int, str]:
-    return {
-        result.detector: result.provenance.raw for result in newest_results if not result.pipeline.startswith("build_")
-    }
 
 
 def _find_exclusions(results: ResultsStore, camera: Camera, exposure_ids: tuple[int, ...]) -> dict[int, dict[int, str]]:

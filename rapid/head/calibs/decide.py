@@ -81,10 +81,7 @@ def _group_sequences(summaries: Iterable[ExposureSummary]) -> dict[tuple[str, st
 def _is_ramp(flats: Sequence[ExposureSummary]) -> bool:
     """Return whether flats form a ramp: several exposure times, each with a pair of flats."""
     n_flats_by_time = Counter(round(summary.metadata.exposure_time_s or 0.0, 3) for summary in flats)
-    return (
-        sum(n >= MIN_SEQUENCE_LENGTH for n in n_flats_by_time.values()) >= MIN_RAMP_EXPOSURE_TIMES
-        and len(n_flats_by_time) >= MIN_RAMP_EXPOSURE_TIMES
-    )
+    return sum(n >= MIN_SEQUENCE_LENGTH for n in n_flats_by_time.values()) >= MIN_RAMP_EXPOSURE_TIMES
 
 
 def find_grouped_sequences(

@@ -122,10 +122,7 @@ class LateCalibReprocessor:
         if queued is RedoSkipped.SUMMARY_IN_PROGRESS or queued == 0:
             return queued == 0  # already queued: their summary triggers another check
         if queued is RedoSkipped.BATCH_NOT_FOUND:
-            pipeline = next(
-                (candidate for candidate in self._pipelines.pipelines if candidate.name == key.pipeline), None
-            )
-            if pipeline is None:
+            if (pipeline := self._pipelines.get(key.pipeline)) is None:
                 return True  # the pipeline's definition has since been removed
             await self._batches.enqueue_again(key, pipeline, stored_batch, raws=raws)
         self._tried_calib_ids[key] = late_ids

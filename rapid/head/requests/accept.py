@@ -15,7 +15,6 @@ from pkgutil import resolve_name
 import structlog
 
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.redis_operation import is_on_cluster
 from rapid.board.requests.checks import check_run, check_spec
 from rapid.board.requests.commands import REDIS_RETENTION_MS, InboxEntry
@@ -74,7 +73,7 @@ class RequestIntake:
         self, context: RequestContext, open_requests: OpenRequests, *, max_open: int, accepts_jobs: bool
     ) -> None:
         self._context = context
-        self._job_queue: AsyncJobQueue = context.job_queue
+        self._job_queue = context.job_queue
         self._request_queue = open_requests.queue
         self._is_redis_cluster: bool | None = None
         self._archive = open_requests.archive

@@ -6,7 +6,9 @@ therefore recreate it from its request at any time.
 """
 
 import asyncio
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
+from functools import partial
 
 import structlog
 
@@ -15,9 +17,9 @@ from rapid.board.campaign.plan import CampaignExposure, choose_exposures, read_m
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.campaigns import MAX_REPORTED, CampaignAnswer
+from rapid.board.requests.completion import format_names
 from rapid.board.requests.models import Progress, RequestFault, RequestPriority, RequestRecord, RequestState
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.pipeline.models import Pipeline
 from rapid.errors import BadRequestError
 from rapid.head.requests.batches import RequestBatch
 from rapid.head.requests.known_exposures import LocatedExposure
@@ -44,6 +46,8 @@ class _InFlightBatch:
 
     Attributes
     ----------
+    enqueue
+        `ExposureProcessor.enqueue_dedicated`, with the batch's exposure, pipeline and detectors.
     previous_summary_version
         Version of the batch's summary before it was requeued. Only a later version has the new outcome.
     is_retried
@@ -51,10 +55,8 @@ class _InFlightBatch:
     """
 
     request_batch: RequestBatch
-    processor: ExposureProcessor
     exposure: LocatedExposure
-    pipeline: Pipeline
-    requested_detectors: frozenset[int]
+    enqueue: Callable[..., Awaitable[RequestBatch]]
     previous_summary_version: int = 0
     is_retried: bool = False
 
@@ -150,18 +152,13 @@ class CampaignRequestHandler(RequestHandler):
     async def _start_exposure(self, candidate: CampaignExposure, now_ms: int) -> None:
         """Enqueue the missing detectors of one exposure."""
         exposure = await self._find_exposure(candidate)
-        detectors_without_raws = (
-            candidate.detectors_without_raw
-            if self._detectors is None
-            else candidate.detectors_without_raw & self._detectors
-        )
+        detectors_without_raws = candidate.detectors_without_raw
+        if self._detectors is not None:
+            detectors_without_raws &= self._detectors
         # With ``holes``, the campaign only fills in missing results.
         if detectors_without_raws and not self._selection.holes:
-            names = ", ".join(self._detector_name(detector) for detector in sorted(detectors_without_raws)[:6])
-            overflow_text = f" and {len(detectors_without_raws) - 6} more" if len(detectors_without_raws) > 6 else ""
-            self._tally.add_failure(
-                candidate.exposure_id, "", f"raws are gone: {names}{overflow_text}", len(detectors_without_raws)
-            )
+            names = format_names(map(self._detector_name, sorted(detectors_without_raws)), limit=6)
+            self._tally.add_failure(candidate.exposure_id, "", f"raws are gone: {names}", len(detectors_without_raws))
         if exposure is None:
             if not candidate.detectors_without_raw:
                 self._tally.add_failure(candidate.exposure_id, "", "it has no readable raw", 1)
@@ -174,7 +171,8 @@ class CampaignRequestHandler(RequestHandler):
         processor = ExposureProcessor(self._backlog_record, requested_detectors, self._context)
         plans = await asyncio.to_thread(processor.plan, exposure)
         for pipeline, detectors in plans:
-            await self._enqueue(processor, exposure, pipeline, detectors, now_ms)
+            enqueue = partial(processor.enqueue_dedicated, exposure, pipeline, detectors)
+            await self._track(_InFlightBatch(await enqueue(now_ms), exposure, enqueue), now_ms)
 
     def _select_detectors(self, candidate: CampaignExposure, exposure: LocatedExposure) -> frozenset[int]:
         available = frozenset({*exposure.raws, *exposure.guiders})
@@ -208,16 +206,8 @@ class CampaignRequestHandler(RequestHandler):
             guiders=candidate.raws.guiders,
         )
 
-    async def _enqueue(
-        self,
-        processor: ExposureProcessor,
-        exposure: LocatedExposure,
-        pipeline: Pipeline,
-        requested_detectors: frozenset[int],
-        now_ms: int,
-    ) -> None:
-        request_batch = await processor.enqueue_dedicated(exposure, pipeline, requested_detectors, now_ms)
-        batch = _InFlightBatch(request_batch, processor, exposure, pipeline, requested_detectors)
+    async def _track(self, batch: _InFlightBatch, now_ms: int) -> None:
+        request_batch = batch.request_batch
         self._n_total_jobs += len(request_batch.requested_detectors)
         if request_batch.has_ended and not (
             request_batch.summary is not None and await self._retry_missing(batch, now_ms)
@@ -263,9 +253,7 @@ class CampaignRequestHandler(RequestHandler):
             return False
         await self._context.batches.forget_failures(key, raws)
         if queued is RedoSkipped.BATCH_NOT_FOUND:
-            batch.request_batch = await batch.processor.enqueue_dedicated(
-                batch.exposure, batch.pipeline, batch.requested_detectors, now_ms, even_if_ended=True
-            )
+            batch.request_batch = await batch.enqueue(now_ms, even_if_ended=True)
             self.tracked_batches[key.id] = batch.request_batch
         batch.request_batch.has_ended, batch.request_batch.is_summary_stale = False, True
         batch.request_batch.done_detectors -= raws.keys()
@@ -302,23 +290,19 @@ class CampaignRequestHandler(RequestHandler):
 
     async def end(self, state: RequestState, fault: RequestFault | None, *, reason: str = "") -> None:
         """End the campaign. Jobs that have not started are removed from the queue, and running jobs finish."""
-        for batch in self._in_flight.values():
-            reasons = dict.fromkeys(
-                batch.request_batch.requested_detectors, (reason or f"campaign {state.value}")[:300]
-            )
-            await self._context.job_queue.settle(batch.request_batch.key, DetectorState.EXCLUDED, reasons)
+        for batch in self.tracked_batches.values():
+            reasons = dict.fromkeys(batch.requested_detectors, (reason or f"campaign {state.value}")[:300])
+            await self._context.job_queue.settle(batch.key, DetectorState.EXCLUDED, reasons)
         self.final_outcome = (state, fault)
 
     def as_record(self, now_ms: int) -> RequestRecord:
         """Return the current record; the caller sets the version."""
-        n_done_in_flight_jobs = sum(
-            len(batch.request_batch.done_detectors & batch.request_batch.requested_detectors)
-            for batch in self._in_flight.values()
+        n_open_jobs = sum(
+            len(batch.requested_detectors - batch.done_detectors) for batch in self.tracked_batches.values()
         )
-        n_in_flight_jobs = sum(len(batch.request_batch.requested_detectors) for batch in self._in_flight.values())
         has_started = self._pending_exposures is not None and len(self._pending_exposures) < self._n_exposures
         progress = Progress(
-            done=self._n_total_jobs - n_in_flight_jobs + n_done_in_flight_jobs,
+            done=self._n_total_jobs - n_open_jobs,
             of=self._n_total_jobs,
             exposures_done=self._n_ended,
             exposures_of=self._n_exposures or None,

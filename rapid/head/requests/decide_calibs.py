@@ -30,12 +30,12 @@ class CalibRequestHandler(RequestHandler):
         if self.spec.select.calibs is None:
             raise BadRequestError("select.calibs", "names no calibs")
         self._selection = self.spec.select.calibs
-        self._statuses: tuple[CalibStatus, ...] = ()
+        self._statuses: list[CalibStatus] = []
 
     async def advance(self, now_ms: int) -> None:  # noqa: ARG002 - independent of the time
         """Apply the action to the calibs and end the request."""
         selection, context = self._selection, self._context
-        statuses = await asyncio.to_thread(
+        self._statuses = await asyncio.to_thread(
             act_on_calibs,
             context.results,
             context.camera,
@@ -46,7 +46,6 @@ class CalibRequestHandler(RequestHandler):
             override=selection.override,
             thresholds=context.thresholds,
         )
-        self._statuses = tuple(statuses)
         log.info("calibs changed by a request", action=selection.action, n=len(self._statuses), author=self.author)
         try:
             await context.job_queue.publish(
@@ -59,6 +58,6 @@ class CalibRequestHandler(RequestHandler):
     def as_record(self, now_ms: int) -> RequestRecord:
         """Return the current record; the caller sets the version."""
         n_calibs, is_done = len(self._selection.ids), self.final_outcome == (RequestState.DONE, None)
-        self.answer = RequestAnswer(is_complete=is_done, calibs=self._statuses)
+        self.answer = RequestAnswer(is_complete=is_done, calibs=tuple(self._statuses))
         progress = Progress(done=n_calibs if is_done else 0, of=n_calibs)
         return self._make_record(now_ms, self.state, has_started=True, progress=progress)

@@ -9,7 +9,6 @@ from rapid.board.requests.decide import (
     explain_permanently_missing,
     find_members,
     has_newer_exposure_arrived,
-    locate_first_missing,
 )
 from rapid.board.requests.errors import UnknownExposureError
 from rapid.board.requests.models import RequestRecord, RequestState
@@ -96,10 +95,9 @@ class MemberTracker:
         if self._record.closed_ms is not None:
             membership = self._freeze_membership(membership, chosen)
         # Members of a GROUPID group may so far be known only by their metadata, so load them from the results store.
-        stored = await finder.find(
+        self.exposures |= await finder.find(
             exposure_id for exposure_id in membership.members if exposure_id not in self.exposures
         )
-        self.exposures |= stored
         if len(self.exposures) != n_known_before or not self._last_new_member_ms:
             self._last_new_member_ms = now_ms
         if membership.n_wanted is None and membership.members and select.group is not None:
@@ -109,7 +107,7 @@ class MemberTracker:
             else:
                 self.recheck_times_ms.append(self._last_new_member_ms + idle_timeout_ms)
         self.membership = membership
-        if self._record.spec is None or self._record.spec.arrival_s is None:
+        if require_spec(self._record).arrival_s is None:
             self._raise_if_exposure_cannot_arrive(now_ms)
         elif is_first_search and self._record.state is RequestState.ACCEPTED:
             # The request has its own timeout for late exposures (``arrival_s``), after which it reports the missing
@@ -127,16 +125,8 @@ class MemberTracker:
         self._record = record
 
     async def _look_up_exposures(self, exposure_ids: Iterable[int]) -> None:
-        requested = list(exposure_ids)
-        if self._has_searched:
-            # An exposure that was not stored when the request was accepted can only arrive as new raws.
-            existing = {
-                exposure_id: exposure
-                for exposure_id in requested
-                if (exposure := self._finder.find_arrived(exposure_id)) is not None
-            }
-        else:
-            existing = await self._finder.find(requested)
+        # An exposure that was not stored when the request was accepted can only arrive as new raws.
+        existing = await self._finder.find(exposure_ids, only_arrived=self._has_searched)
         self.exposures |= existing
         self._metadata |= {exposure_id: exposure.metadata for exposure_id, exposure in existing.items()}
 
@@ -158,9 +148,7 @@ class MemberTracker:
                 if now_ms >= arrival_deadline_ms:
                     reason = "newer exposures have arrived but this one has not, or its raws are quarantined"
             if reason is not None:
-                field = (
-                    "select.sequence.of"
-                    if self._selection.sequence
-                    else locate_first_missing([exposure_id], self._selection.listed())
-                )
+                field = "select.sequence.of" if self._selection.sequence else "select"
+                if exposure_id in (listed_ids := self._selection.listed()):
+                    field = f"select.exposures.{listed_ids.index(exposure_id)}"
                 raise UnknownExposureError(field, f"there is no exposure {exposure_id}: {reason}", exposure=exposure_id)

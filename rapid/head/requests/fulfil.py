@@ -2,11 +2,12 @@
 
 import asyncio
 from collections.abc import Collection
+from typing import Any
 
 import structlog
 
 from payloads.focus.exposures import compare_pair, convert_to_focuser_unit, fit_sweep
-from rapid.board.requests.answers import CalibAnswer, RequestAnswer
+from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.completion import OnMissing
 from rapid.board.requests.decide import decide_state
 from rapid.board.requests.models import Combine, Progress, RequestFault, RequestRecord, RequestState
@@ -28,7 +29,7 @@ from rapid.head.requests.request_handler import (
     is_transient,
 )
 from rapid.head.requests.wait_for_exposures import ExposureWait
-from rapid.stores.results.models import DetectorResult, DetectorState, Scalar
+from rapid.stores.results.models import DetectorResult, DetectorState
 
 log = structlog.get_logger()
 
@@ -55,10 +56,8 @@ class ExposureRequestHandler(RequestHandler):
         self._member_tracker = MemberTracker(record, context.finder, leader_since_ms=context.leader_since_ms)
         self._exposure_wait = ExposureWait(record, detectors, context)
         self._started_exposure_ids: set[int] = set()
-        self._focus_result: dict[str, Scalar] | None = None
-        self._donut_pair_result: dict[str, Scalar] | None = None
-        self._calib_answer: CalibAnswer | None = None
-        self._gains: dict[str, dict[str, float]] | None = None
+        self._combined: dict[str, Any] = {}
+        """The combined results, by their field of the answer."""
         self._recheck_times_ms: list[int] = []
 
     # The interface for the request server
@@ -94,11 +93,7 @@ class ExposureRequestHandler(RequestHandler):
             if batch.is_dedicated and batch.stage is BatchStage.PROCESS and not batch.has_ended:
                 await self._processor.add_raws(batch)
             await self._read_outcome(batch, now_ms)
-        if (
-            not self.has_more_work
-            and self._member_tracker.membership.is_complete
-            and self._has_ended(BatchStage.PROCESS)
-        ):
+        if not self.has_more_work and self._is_processed:
             await self._combine_and_end(now_ms)
 
     async def _handle_arrival_timeout(self, now_ms: int) -> None:
@@ -115,10 +110,11 @@ class ExposureRequestHandler(RequestHandler):
         message = f"not arrived within {self.spec.arrival_s:g} s: {missing}"
         await self.end(RequestState.EXPIRED, RequestFault(code="incomplete", message=message), reason=message)
 
-    def _has_ended(self, stage: BatchStage) -> bool:
-        return len(self._started_exposure_ids) >= len(self._member_tracker.membership.members) and all(
-            batch.has_ended for batch in self.tracked_batches.values() if batch.stage is stage
-        )
+    @property
+    def _is_processed(self) -> bool:
+        membership = self._member_tracker.membership
+        has_started_all = membership.is_complete and len(self._started_exposure_ids) >= len(membership.members)
+        return has_started_all and all(batch.has_ended for batch in self._list_batches(BatchStage.PROCESS))
 
     # Processing
 
@@ -181,15 +177,17 @@ class ExposureRequestHandler(RequestHandler):
             return
         if batch.is_summary_stale:
             batch.is_summary_stale = False  # before reading, because a new summary sets it again
-            summary = await self._context.batches.summary(batch.key)
-            if summary is not None:
-                batch.update(summary)
+            await self._read_summary(batch)
             if batch.has_ended:
                 return
         if now_ms < batch.raws_deadline_ms:
             self._recheck_times_ms.append(batch.raws_deadline_ms)
         elif batch.raws_deadline_ms and batch.waits_for_raws_only:
             batch.has_ended = True
+
+    async def _read_summary(self, batch: RequestBatch) -> None:
+        if (summary := await self._context.batches.summary(batch.key)) is not None:
+            batch.update(summary)
 
     # Combining and ending
 
@@ -204,9 +202,9 @@ class ExposureRequestHandler(RequestHandler):
             try:
                 if combine is Combine.FOCUS_SWEEP:
                     focus = await asyncio.to_thread(fit_sweep, summaries)
-                    self._focus_result = convert_to_focuser_unit(focus, self._context.camera.headers.focus)
+                    self._combined["focus"] = convert_to_focuser_unit(focus, self._context.camera.headers.focus)
                 elif combine is Combine.DONUT_PAIR:
-                    self._donut_pair_result = compare_pair(summaries, self._context.camera)
+                    self._combined["donut_pair"] = compare_pair(summaries, self._context.camera)
                 elif not await self._build(now_ms):
                     return
             except RapidError as error:
@@ -244,9 +242,16 @@ class ExposureRequestHandler(RequestHandler):
             raise CombineFailedError(f"no {combine.builds} was built: {self._explain_no_results([build])}")
         build_results = await asyncio.to_thread(self._read_build_results, build)
         if combine is Combine.BUILD_GAINS:
-            self._gains = extract_gains(build_results)
-        else:
-            self._calib_answer = self._make_calib_answer(combine.builds, exposure_ids, build, build_results)
+            self._combined["gains"] = extract_gains(build_results)
+            return True
+        by_id = self._context.camera.by_id
+        self._combined["calib"] = make_calib_answer(
+            combine.builds,
+            inputs=exposure_ids,
+            built=build_results,
+            not_built={by_id[detector].name: reason for detector, reason in build.unfinished_reasons.items()},
+            unusable={by_id[detector].name: reason for detector, reason in sorted(build.excluded.items())},
+        )
         return True
 
     def _read_build_results(self, build: RequestBatch) -> list[DetectorResult]:
@@ -259,18 +264,6 @@ class ExposureRequestHandler(RequestHandler):
                 result.metrics["calib_state"] = self._context.results.calib(camera, str(calib_id)).state.value
         return [result for result in build_results if result.detector in build.requested_detectors]
 
-    def _make_calib_answer(
-        self, kind: str, exposure_ids: tuple[int, ...], build: RequestBatch, build_results: list[DetectorResult]
-    ) -> CalibAnswer:
-        camera = self._context.camera
-        return make_calib_answer(
-            kind,
-            inputs=exposure_ids,
-            built=build_results,
-            not_built={camera.by_id[detector].name: reason for detector, reason in build.unfinished_reasons.items()},
-            unusable={camera.by_id[detector].name: reason for detector, reason in sorted(build.excluded.items())},
-        )
-
     async def end(self, state: RequestState, fault: RequestFault | None, *, reason: str = "") -> None:
         """End the request. Its own jobs that have not started are removed from the queue, and running jobs finish."""
         for batch in self.tracked_batches.values():
@@ -281,9 +274,7 @@ class ExposureRequestHandler(RequestHandler):
             for batch in self.tracked_batches.values():
                 if not batch.has_ended:
                     batch.is_summary_stale = True
-                    summary = await self._context.batches.summary(batch.key)
-                    if summary is not None:
-                        batch.update(summary)
+                    await self._read_summary(batch)
         self.final_outcome = (state, fault)
 
     def as_record(self, now_ms: int) -> RequestRecord:
@@ -319,9 +310,6 @@ class ExposureRequestHandler(RequestHandler):
             exposures=answers,
             missing=membership.missing[:1000],
             lacking=None if self._exposure_wait.missing_inputs.is_empty else self._exposure_wait.missing_inputs,
-            focus=self._focus_result,
-            donut_pair=self._donut_pair_result,
-            calib=self._calib_answer,
-            gains=self._gains,
             notes=notes,
+            **self._combined,
         )

@@ -111,11 +111,11 @@ class ExposureFinder:
         infos = filter(None, (exposure.info for exposure in self._exposures.all()))
         return {info.exposure_id: ExposureMetadata.from_info(info) for info in infos}
 
-    async def find(self, exposure_ids: Iterable[int]) -> dict[int, LocatedExposure]:
-        """Return those of the given exposures that exist, by id."""
+    async def find(self, exposure_ids: Iterable[int], *, only_arrived: bool = False) -> dict[int, LocatedExposure]:
+        """Return those of the given exposures that exist, by id. ``only_arrived`` leaves out the results store."""
         arrived = {exposure_id: self.find_arrived(exposure_id) for exposure_id in exposure_ids}
         exposures = {exposure_id: exposure for exposure_id, exposure in arrived.items() if exposure}
-        if missing := [exposure_id for exposure_id in arrived if exposure_id not in exposures]:
+        if not only_arrived and (missing := [exposure_id for exposure_id in arrived if exposure_id not in exposures]):
             exposures |= await asyncio.to_thread(self._find_stored, missing)
         return exposures
 

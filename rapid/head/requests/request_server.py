@@ -24,7 +24,7 @@ from rapid.errors import RapidError, StoreError
 from rapid.head.requests.accept import RequestIntake
 from rapid.head.requests.known_exposures import ExposureFinder
 from rapid.head.requests.request_context import RequestContext
-from rapid.head.requests.request_handler import RequestHandler, is_transient
+from rapid.head.requests.request_handler import is_transient
 from rapid.head.services.protocol import LeaderContext, LeaderService
 
 log = structlog.get_logger()
@@ -150,21 +150,19 @@ class RequestServer(LeaderService):
             await wait_for_event(self.open_requests.wake, timeout_s)
         self.open_requests.wake.clear()
         now_ms = await self._job_queue.now_ms()
+        new_exposures, self.open_requests.new_exposures = self.open_requests.new_exposures, set()
         due_ids = self.open_requests.pop_scheduled() | {
             handler.record.request_id
             for handler in self.open_requests
-            if (handler.next_recheck_ms or now_ms + 1) <= now_ms or self._has_new_exposures(handler)
+            if (handler.next_recheck_ms or now_ms + 1) <= now_ms
+            or (new_exposures and handler.may_concern(new_exposures))
         }
-        self.open_requests.new_exposures = set()
         try:
             while due_ids:
                 await self._advance(next(iter(sorted(due_ids))), due_ids)
         except StoreError:
             self.open_requests.schedule_advance(*due_ids)  # so that they are checked again
             raise
-
-    def _has_new_exposures(self, handler: RequestHandler) -> bool:
-        return bool(self.open_requests.new_exposures) and handler.may_concern(self.open_requests.new_exposures)
 
     async def _advance(self, request_id: str, due_ids: set[str]) -> None:
         async with self.open_requests.lock:

@@ -1,6 +1,6 @@
 """Delay a request until its exposures are complete, and report the missing ones."""
 
-from rapid.board.requests.completion import MissingInputs, find_missing, missing_raws
+from rapid.board.requests.completion import MAX_LISTED, MissingInputs, missing_raws
 from rapid.board.requests.models import RequestRecord
 from rapid.head.requests.find_exposures import NEW_LEADER_GRACE_MS, MemberTracker
 from rapid.head.requests.request_context import RequestContext, require_spec
@@ -67,12 +67,11 @@ class ExposureWait:
             # The wait is over, but missing exposures are still reported.
             n_identified_missing = max(len(membership.missing), len(membership.indices))
             n_wanted = max(n_arrived + n_identified_missing, self._n_requested)
-        self.missing_inputs = find_missing(
-            n_arrived=n_arrived,
-            n_wanted=n_wanted,
-            missing=membership.missing,
-            indices=membership.indices,
-            raws=missing_raws_by_exposure,
+        self.missing_inputs = MissingInputs(
+            exposures=membership.missing[:MAX_LISTED],
+            indices=membership.indices[:MAX_LISTED],
+            n_exposures=None if n_wanted is None else max(n_wanted - n_arrived, 0),
+            raws={str(exposure_id): names for exposure_id, names in sorted(missing_raws_by_exposure.items())},
         )
         self.has_timed_out = False
         if self._record.closed_ms is not None or self.missing_inputs.is_empty:

@@ -1,0 +1,36 @@
+"""Store what is added to a summary: its files, and changes after its publication."""
+
+from typing import Any
+
+from rapid.stores.products.naming import summary_key
+from rapid.stores.products.store import ProductsStore
+from rapid.stores.products.summary_document import put_summary
+from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.store import ResultsStore
+
+CONTENT_TYPES = {
+    "ecsv": "text/plain; charset=utf-8",
+    "jpg": "image/jpeg",
+    "json": "application/json",
+    "mp4": "video/mp4",
+    "npz": "application/octet-stream",
+    "png": "image/png",
+    "yaml": "application/yaml",
+    "zip": "application/zip",
+}
+
+
+def add_product(summary: ExposureSummary, products: ProductsStore, kind: str, extension: str, data: bytes) -> None:
+    """Store a file of a summary, and enter its key in the summary's ``products``."""
+    key = summary_key(summary, kind=kind, extension=extension)
+    products.put(key, data, content_type=CONTENT_TYPES[extension])
+    summary.products[kind] = key
+
+
+def add_to_published(
+    summary: ExposureSummary, results: ResultsStore, products: ProductsStore, /, **additions: Any
+) -> ExposureSummary | None:
+    """Change a summary in both stores. The additions and the result are those of `ResultsStore.add_to_summary`."""
+    if (stored := results.add_to_summary(summary, **additions)) is not None:
+        put_summary(stored, products, read_stored=results.same_summary)
+    return stored
