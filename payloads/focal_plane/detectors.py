@@ -225,8 +225,7 @@ def _draw_selected(axes: "Axes", camera: Camera, ids: Collection[int]) -> None:
     )
     axes.set_xticks([])
     axes.set_yticks([])
-    for spine in axes.spines.values():
-        spine.set_visible(False)
+    axes.spines[:].set_visible(False)
 
 
 def _label_detector(axes: "Axes", detector: Detector, text: str, size: float, **style: Any) -> None:

@@ -12,7 +12,6 @@ from matplotlib.axes import Axes
 from matplotlib.collections import LineCollection, PatchCollection
 from matplotlib.figure import Figure
 from matplotlib.patches import Rectangle
-from numpy.typing import NDArray
 
 from payloads.figures import encode_figure
 from payloads.focal_plane.sky_angles import altaz_axes
@@ -84,9 +83,10 @@ def plot_whiskers(camera: Camera, psf_map: PsfMap, *, title: str, is_altaz: bool
     if is_altaz and psf_map.zenith_deg is None:
         raise ValueError("the direction of the zenith is not known")
     transform = altaz_axes(psf_map.zenith_deg or 0.0, camera.parity) if is_altaz else np.eye(2)
-    figure, axes = _make_figure(
-        camera, title, transform_matrix=transform, names=("azimuth", "altitude") if is_altaz else ("x", "y")
-    )
+    # The plot must be up to sqrt(2) wider to hold a rotated square. The focal plane is treated as a square, because it
+    # may have detectors in its corners.
+    extent = float(np.abs(transform).sum(axis=1).max())
+    figure, axes = _make_figure(camera, title, extent=extent, names=("azimuth", "altitude") if is_altaz else ("x", "y"))
     outlines = []
     for detector in camera.detectors:
         w, h = detector.focal_plane_size_mm
@@ -135,15 +135,11 @@ def _width_mm(camera: Camera) -> float:
 
 
 def _make_figure(
-    camera: Camera,
-    title: str,
-    *,
-    transform_matrix: NDArray[np.float64] | None = None,
-    names: tuple[str, str] = ("x", "y"),
+    camera: Camera, title: str, *, extent: float = 1.0, names: tuple[str, str] = ("x", "y")
 ) -> tuple[Figure, Axes]:
     figure = Figure(figsize=(8, 7.6), dpi=125, facecolor=BACKGROUND_COLOUR)
     axes = figure.add_axes((0.085, 0.08, 0.77, 0.84), facecolor=PANEL_COLOUR)
-    half = _width_mm(camera) / 2 * (1.03 if transform_matrix is None else 1.03 * _rotated_extent(transform_matrix))
+    half = _width_mm(camera) / 2 * (1.03 * extent)
     axes.set_xlim(-half, half)
     axes.set_ylim(-half, half)
     axes.set_aspect("equal")
@@ -152,15 +148,8 @@ def _make_figure(
     axes.set_xlabel(f"{names[0]} [mm]", color=LABEL_COLOUR)
     axes.set_ylabel(f"{names[1]} [mm]", color=LABEL_COLOUR)
     axes.tick_params(colors=LABEL_COLOUR, labelsize=8)
-    for spine in axes.spines.values():
-        spine.set_color("#2c343f")
+    axes.spines[:].set_color("#2c343f")
     return figure, axes
-
-
-def _rotated_extent(transform_matrix: NDArray[np.float64]) -> float:
-    # The plot must be up to sqrt(2) wider to hold a rotated square. The focal plane is treated as a square, because it
-    # may have detectors in its corners.
-    return float(np.abs(transform_matrix).sum(axis=1).max())
 
 
 def _add_colour_bar(figure: Figure, axes: Axes, collection: Any, label: str) -> None:

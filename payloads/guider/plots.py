@@ -52,8 +52,7 @@ def plot_strips(stars: Sequence[GuideStar], strips: Sequence[StripChartPanel], *
         axes.set_ylabel(f"{strip.title} [{strip.unit.strip()}]", color=FOREGROUND_COLOUR)
         axes.tick_params(colors=FOREGROUND_COLOUR)
         axes.grid(color=MUTED_COLOUR, alpha=0.25, lw=0.8)
-        for spine in axes.spines.values():
-            spine.set_color(MUTED_COLOUR)
+        axes.spines[:].set_color(MUTED_COLOUR)
     panels[-1].set_xlabel("since the first stamp [s]", color=FOREGROUND_COLOUR)
     figure.suptitle(title, color=FOREGROUND_COLOUR, fontsize=11, x=0.01, ha="left")
     figure.legend(

@@ -36,10 +36,7 @@ def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded_am
     overscan_statistics = measure_levels(planes.serial_levels[:, imaging_box.y0 : imaging_box.y1])
     parallel_overscan_medians = quantiles.medians(planes.parallel_levels)
     for index, amp_name in enumerate(layout.names):
-        x0, y0 = (int(value) for value in layout.placements[index, :2])
-        statistics = measure_region(
-            planes.image, planes.mask, (slice(y0, y0 + imaging_box.height), slice(x0, x0 + imaging_box.width))
-        )
+        statistics = measure_region(planes.image, planes.mask, layout.region(index))
         overscan = overscan_statistics[index] if inputs.serial_overscan else None
         noise = float(planes.overscan_noise[index] * gains[index] / noise_bias_factors[amp_name])
         amp_metrics: dict[str, Metric] = {
@@ -70,9 +67,7 @@ def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded_am
     medians, stdevs, read_noises = (values[~is_dead & np.isfinite(values)] for values in (medians, stdevs, read_noises))
     total_flag_counts = planes.flag_counts[[name not in excluded_amps for name in layout.names]].sum(axis=0)
     if excluded_amps:
-        frame.metrics["n_excluded_amps"] = len(layout.names) - int(
-            sum(name not in excluded_amps for name in layout.names)
-        )
+        frame.metrics["n_excluded_amps"] = sum(name in excluded_amps for name in layout.names)
     frame.metrics.update(
         {
             f"image_median_{unit}": quantiles.median(medians) if len(medians) else None,

@@ -13,7 +13,7 @@ from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.errors import PayloadError
 
 
-def assemble(segments: Segments, detector: Detector, *, out: NDArray[np.float32] | None = None) -> NDArray[np.float32]:
+def assemble(segments: Segments, detector: Detector) -> NDArray[np.float32]:
     """Copy the imaging pixels of every amplifier to their position in the image, without overscan and prescan.
 
     Parameters
@@ -22,24 +22,16 @@ def assemble(segments: Segments, detector: Detector, *, out: NDArray[np.float32]
         The raw's segments: the untrimmed pixel values of every amplifier.
     detector
         Gives the size of the image.
-    out : ndarray of shape (height, width), float32
-        Receives the image, if given.
 
     Returns
     -------
     image : ndarray of shape (height, width), float32, ADU
         Counts as they were read; origin at the lower left, indexed ``[y, x]``.
     """
-    if out is None or out.shape != (detector.height, detector.width):
-        out = np.empty((detector.height, detector.width), dtype=np.float32)
+    image = np.empty((detector.height, detector.width), dtype=np.float32)
     for pixels, amp in zip(segments.pixels, segments.amps, strict=True):
-        data = pixels[amp.data.slices]
-        if amp.flip_x:
-            data = data[:, ::-1]
-        if amp.flip_y:
-            data = data[::-1, :]
-        out[amp.trimmed.slices] = data
-    return out
+        image[amp.trimmed.slices] = pixels[amp.data.slices][:: -1 if amp.flip_y else 1, :: -1 if amp.flip_x else 1]
+    return image
 
 
 def bin_image(image: NDArray[Any], factor: int) -> NDArray[np.float32]:
@@ -105,7 +97,6 @@ class AssembleRaw:
         structure = scan(frame.raw)
         if frame.info.is_guider:
             measure_stamps(structure, frame)
-            frame.applied.append("measure_stamps")
             return
         frame.detector = detector_variant_for_raw(structure, frame)
         segments = self._reader.read(structure, frame.detector)

@@ -9,7 +9,7 @@ solved by iteration. The divergence is computed at the pixels' edges. Charge tha
 the total is conserved. (The central differences of the usual implementation lose some charge at every bright star.)
 """
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 
 import cv2
@@ -17,6 +17,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
+from payloads.array_pool import ArrayPool
 from payloads.kernel import kernel
 from payloads.plugin import PayloadConfig
 from rapid.errors import PayloadError
@@ -31,20 +32,6 @@ class BrighterFatterConfig(PayloadConfig):
         gt=0,
         description="The iteration ends when the mean change per pixel is smaller than this [electron].",
     )
-
-
-@dataclass
-class BrighterFatterWorkspace:
-    """Buffers, reused for images of the same size."""
-
-    measured: NDArray[np.float32] = field(default_factory=lambda: np.empty((0, 0), np.float32))
-    potential: NDArray[np.float32] = field(default_factory=lambda: np.empty((0, 0), np.float32))
-
-    def allocate(self, shape: tuple[int, ...]) -> None:
-        """Allocate the planes for an image shape, unless they already have it."""
-        if self.measured.shape != shape:
-            self.measured = np.empty(shape, np.float32)
-            self.potential = np.empty(shape, np.float32)
 
 
 @dataclass(frozen=True)
@@ -95,7 +82,7 @@ def correct_brighter_fatter(
     kernel: NDArray[np.float32],
     *,
     config: BrighterFatterConfig | None = None,
-    workspace: BrighterFatterWorkspace | None = None,
+    workspace: ArrayPool | None = None,
 ) -> BrighterFatterResult:
     """Undo the brighter-fatter effect, in place.
 
@@ -127,19 +114,19 @@ def correct_brighter_fatter(
     if size > min(image.shape):
         raise PayloadError(f"the brighter-fatter kernel, {size} px, is larger than the image")
     settings = config or BrighterFatterConfig()
-    buffers = workspace or BrighterFatterWorkspace()
-    buffers.allocate(image.shape)
-    buffers.measured[...] = image
+    pool = workspace or ArrayPool()
+    measured, potential = (pool.array(name, image.shape, np.float32) for name in ("measured", "potential"))
+    measured[...] = image
     flipped = np.ascontiguousarray(kernel[::-1, ::-1], dtype=np.float32)
     first_change = change = float(np.inf)
     for iteration in range(1, settings.max_iterations + 1):
-        cv2.filter2D(image, cv2.CV_32F, flipped, dst=buffers.potential, borderType=cv2.BORDER_REPLICATE)
-        change = float(_iterate(buffers.measured, buffers.potential, image)) / image.size
+        cv2.filter2D(image, cv2.CV_32F, flipped, dst=potential, borderType=cv2.BORDER_REPLICATE)
+        change = float(_iterate(measured, potential, image)) / image.size
         if change < settings.tolerance_electron:
             return BrighterFatterResult(iteration, change, has_converged=True)
         first_change = change if iteration == 1 else first_change
         if not change < 2.0 * first_change:
             # Growing changes mean divergence, which ends in NaN. The kernel or its unit is wrong.
-            image[...] = buffers.measured
+            image[...] = measured
             return BrighterFatterResult(iteration, change, has_converged=False, has_diverged=True)
     return BrighterFatterResult(settings.max_iterations, change, has_converged=False)

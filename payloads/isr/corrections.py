@@ -1,12 +1,11 @@
 """Choose the corrections of one raw from the settings, the camera and the calibs."""
 
-from collections import OrderedDict
 from collections.abc import Collection
 from dataclasses import replace
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import ArrayLike, NDArray
 
 from payloads.calib_pixels import as_pixels
 from payloads.isr.config import IsrConfig
@@ -14,6 +13,7 @@ from payloads.isr.inputs import AmpLayout, IsrInputs, crosstalk_matrix, make_amp
 from payloads.isr.linearity import make_linearity_splines
 from payloads.plugin import EXCLUDED, CalibPlane, Frame
 from payloads.raw.segments import UndecodedSegments
+from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Amp
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.errors import PayloadError
@@ -48,7 +48,7 @@ class IsrInputsBuilder:
 
     def __init__(self, config: IsrConfig) -> None:
         self.config = config
-        self._caches: dict[str, OrderedDict[Any, Any]] = {}
+        self._caches: dict[str, LruCache[Any, Any]] = {}
 
     def make_inputs(self, frame: Frame, segments: UndecodedSegments, excluded: Collection[str]) -> IsrInputs:
         """Return the corrections for a raw, and record them and their calibs in the frame.
@@ -120,40 +120,22 @@ class IsrInputsBuilder:
 
     def _cached(self, kind: str, key: Any, compute: Any) -> Any:
         """Return the result of calling ``compute``, from an LRU cache per kind, because filters and detectors alternate."""
-        cache = self._caches.setdefault(kind, OrderedDict())
-        if key not in cache:
-            cache[key] = compute()
-            if len(cache) > (MAX_CACHED_PLANES if kind in {"defects", "flipped"} else MAX_CACHED_VALUES):
-                cache.popitem(last=False)
-        cache.move_to_end(key)
-        return cache[key]
+        limit = MAX_CACHED_PLANES if kind in {"defects", "flipped"} else MAX_CACHED_VALUES
+        return self._caches.setdefault(kind, LruCache(limit)).fetch(key, compute)
 
     def _inputs_from_calibs(self, frame: Frame, amps: tuple[Amp, ...], excluded_amps: Collection[str]) -> IsrInputs:
         config = self.config
         layout = make_amp_layout(amps, height=frame.detector.height, width=frame.detector.width)
         names = layout.names
         ptc = self._use_calib(frame, "ptc", enabled=True)
-        ptc_table = ptc.table if ptc else {}
-        gain = np.array([_positive_or_default(ptc_table, amp.name, "gain", amp.gain) for amp in amps])
+        gain = _read_per_amp(ptc, "gain", names, [amp.gain for amp in amps])
         bias = self._use_image_calib(frame, "bias", enabled=config.bias and config.gain)
-        bias_table = bias.table if bias is not None else {}
-        read_noise = np.array(
-            [
-                _positive_or_default(
-                    ptc_table,
-                    amp.name,
-                    "read_noise",
-                    _positive_or_default(bias_table, amp.name, BIAS_SCATTER_KEY, amp.read_noise),
-                )
-                if amp.is_guess or not amp.has_overscan
-                else _positive_or_default(ptc_table, amp.name, "read_noise", amp.read_noise)
-                for amp in amps
-            ]
-        )
+        nominal_noise = [amp.read_noise for amp in amps]
+        bias_noise = _read_per_amp(bias, BIAS_SCATTER_KEY, names, nominal_noise)
+        prefers_bias = [amp.is_guess or not amp.has_overscan for amp in amps]
+        read_noise = _read_per_amp(ptc, "read_noise", names, np.where(prefers_bias, bias_noise, nominal_noise))
         saturation = np.array([amp.saturation for amp in amps])
-        ptc_turnoff_adu = (
-            np.array([_positive_or_default(ptc_table, name, "turnoff_electron", np.inf) for name in names]) / gain
-        )
+        ptc_turnoff_adu = _read_per_amp(ptc, "turnoff_electron", names, np.inf) / gain
         suspect_level = np.where(
             np.isfinite(ptc_turnoff_adu), np.minimum(ptc_turnoff_adu, saturation), config.suspect_fraction * saturation
         )
@@ -281,11 +263,7 @@ class IsrInputsBuilder:
             return np.zeros(len(layout.names))
 
         def measure_medians() -> NDArray[np.float64]:
-            imaging_box = layout.data
-            regions = (
-                (slice(y0, y0 + imaging_box.height), slice(x0, x0 + imaging_box.width))
-                for x0, y0, _, _ in layout.placements
-            )
+            regions = map(layout.region, range(len(layout.names)))
             return np.nan_to_num([variance.measure_median(*region) for region in regions])
 
         variances: NDArray[np.float64] = self._cached(f"{kind} variance", calib.calib_id, measure_medians)
@@ -326,7 +304,9 @@ def _with_gain_setting(inputs: IsrInputs, frame: Frame) -> IsrInputs:
     )
 
 
-def _positive_or_default(table: Any, amp: str, key: str, default: float) -> float:
-    """Return a calib's value for an amp if it is positive, otherwise the default."""
-    value = table.get(amp, {}).get(key)
-    return float(value) if value is not None and np.isfinite(value) and value > 0 else float(default)
+def _read_per_amp(
+    calib: CalibPlane | None, key: str, names: tuple[str, ...], defaults: ArrayLike
+) -> NDArray[np.float64]:
+    """Return a calib's value for each amp if it is positive, otherwise the amp's default."""
+    values = np.array([calib.table.get(name, {}).get(key) if calib else None for name in names], dtype=np.float64)
+    return np.where(np.isfinite(values) & (values > 0), values, defaults)

@@ -16,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.kernel import kernel
+from rapid.definitions.camera.models import Box
 from rapid.errors import PayloadError
 
 PARAMETERS = ("cti", "offset_scale", "offset_decay_px", "offset_max_electron")
@@ -103,13 +104,7 @@ def _correct_amps(
 
 
 def correct_serial_cti(
-    image: NDArray[np.float32],
-    placements: NDArray[np.int64],
-    *,
-    width: int,
-    height: int,
-    n_prescan: int,
-    parameters: NDArray[np.float64],
+    image: NDArray[np.float32], placements: NDArray[np.int64], data: Box, parameters: NDArray[np.float64]
 ) -> None:
     """Correct the deferred charge of every row, in place.
 
@@ -119,11 +114,9 @@ def correct_serial_cti(
         Assembled image with the charge as read out: with dark and sky, not flat-fielded. Overwritten.
     placements : ndarray of shape (n_amps, 4), int64
         x0, y0, flip_x and flip_y of each amp, as in `payloads.isr.inputs.AmpLayout`.
-    width, height
-        Imaging pixels of an amp.
-    n_prescan
-        Serial pixels between the amplifier and the first imaging column.
+    data
+        Imaging pixels of an amp in its segment. The columns before them lie between the amplifier and the image.
     parameters : ndarray of shape (n_amps, 4)
         As from `cti_parameters`.
     """
-    _correct_amps(image, placements, width, height, float(n_prescan + 1), parameters)
+    _correct_amps(image, placements, data.width, data.height, float(data.x0 + 1), parameters)

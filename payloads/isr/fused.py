@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.array_pool import ArrayPool
+from payloads.calib_pixels import CalibPixels
 from payloads.isr.calib_rows import make_calib_rows
 from payloads.isr.inputs import AmpLayout, IsrInputs, IsrPlanes
 from payloads.isr.kernel_arguments import Electronics, Outputs, PixelCalibs, RowGeometry, Splines
@@ -36,7 +37,7 @@ from payloads.small_blocks import BLOCK_SIDE_PX, SmallBlocks
 from payloads.vectors import N_LANES
 
 
-def _readonly(values: NDArray | None, dtype: type, ndim: int) -> NDArray:  # type: ignore[type-arg]
+def readonly(values: NDArray | CalibPixels | None, dtype: type, ndim: int) -> NDArray:  # type: ignore[type-arg]
     """Return values as a contiguous read-only array, empty for None, so that only one kernel signature is compiled."""
     if values is None:
         values = np.empty((0,) * ndim, dtype=dtype)
@@ -98,14 +99,13 @@ def _measure_parallel(readout: Readout, inputs: IsrInputs, levels: NDArray[np.fl
     layout, counts = inputs.layout, readout.counts
     imaging_box = layout.data
     y0, y1 = layout.parallel_rows or (0, 0)
-    gain = _readonly(inputs.gain, np.float32, 1)
+    gain = readonly(inputs.gain, np.float32, 1)
     rows = np.empty(readout.parallel.shape, dtype=np.float32)
     decrosstalk = make_decrosstalk_matrix(inputs.crosstalk, inputs.quadratic_crosstalk)
     correct_parallel_rows(readout.parallel, np.ascontiguousarray(levels[:, y0:y1]), gain, decrosstalk, rows)
 
     def imaging_pixels(amp: int) -> NDArray[np.int32]:
-        x0, amp_y0, _, flip_y = layout.placements[amp]
-        pixels = counts[amp_y0 : amp_y0 + imaging_box.height, x0 : x0 + imaging_box.width]
+        pixels, flip_y = counts[layout.region(amp)], layout.placements[amp, 3]
         return pixels[::-1] if flip_y else pixels
 
     last_row_slice = slice(imaging_box.height - min(GROW_SATURATED_PX, imaging_box.height), None)
@@ -161,7 +161,7 @@ def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
         planes.variance[...] = NO_DATA_VARIANCE
         blank_gaps(planes.image, layout)
     geometry = RowGeometry(
-        placements=_readonly(layout.placements, np.int64, 2),
+        placements=readonly(layout.placements, np.int64, 2),
         amp_order=np.lexsort((layout.placements[:, 0], layout.placements[:, 1])),
         bands=layout.bands if layout.bands_are_disjoint and layout.covers_image else np.empty((0, 2), dtype=np.int64),
         amp_width=int(imaging_box.width),
@@ -171,7 +171,7 @@ def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
     amp_parameters = (inputs.gain, variance_per_unit, inputs.noise_variance, inputs.saturation, inputs.suspect)
     electronics = Electronics(
         serial_levels=np.ascontiguousarray(planes.serial_levels[:, imaging_box.y0 : imaging_box.y1]),
-        parallel_levels=_readonly(planes.parallel_levels if with_parallel else None, np.float32, 2),
+        parallel_levels=readonly(planes.parallel_levels if with_parallel else None, np.float32, 2),
         amp_parameters=np.stack(amp_parameters, axis=1).astype(np.float32),
         adc_max=np.int32(inputs.adc_max),
         decrosstalk=make_decrosstalk_matrix(inputs.crosstalk, inputs.quadratic_crosstalk),
@@ -190,25 +190,25 @@ def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
 
 def _make_splines(linearity: Linearity | None) -> Splines:
     return Splines(
-        knots=_readonly(linearity.knots if linearity else None, np.float32, 2),
-        pieces=_readonly(linearity.pieces if linearity else None, np.float32, 3),
-        piece_lookup=_readonly(linearity.piece_lookup if linearity else None, np.int32, 2),
-        bins_per_unit=_readonly(linearity.bins_per_unit if linearity else None, np.float32, 1),
+        knots=readonly(linearity.knots if linearity else None, np.float32, 2),
+        pieces=readonly(linearity.pieces if linearity else None, np.float32, 3),
+        piece_lookup=readonly(linearity.piece_lookup if linearity else None, np.int32, 2),
+        bins_per_unit=readonly(linearity.bins_per_unit if linearity else None, np.float32, 1),
     )
 
 
 def _make_pixel_calibs(inputs: IsrInputs) -> PixelCalibs:
     layout, defect_bits = inputs.layout, inputs.defect_bits
     if defect_bits is None:
-        defects = _readonly(inputs.defects, np.uint8, 2)
+        defects = readonly(inputs.defects, np.uint8, 2)
         defect_bits = np.packbits(defects if defects.size else np.zeros((1, layout.width), dtype=np.uint8), axis=1)
     return PixelCalibs(
         bias=make_calib_rows(inputs.bias, neutral=0.0, row_width=layout.data.width),
         dark=make_calib_rows(inputs.dark, neutral=0.0, row_width=layout.data.width),
         dark_scale=np.float32(inputs.dark_scale),
         flat=make_calib_rows(inputs.flat, neutral=1.0, row_width=layout.data.width),
-        defect_bits=_readonly(defect_bits, np.uint8, 2),
-        rows=_readonly(np.arange(layout.height) if inputs.calib_rows is None else inputs.calib_rows, np.int64, 1),
+        defect_bits=readonly(defect_bits, np.uint8, 2),
+        rows=readonly(np.arange(layout.height) if inputs.calib_rows is None else inputs.calib_rows, np.int64, 1),
     )
 
 
@@ -236,6 +236,6 @@ def _make_outputs(planes: IsrPlanes) -> Outputs:
 def blank_gaps(image: NDArray[np.float32], layout: AmpLayout) -> None:
     """Set pixels without an amp to 0."""
     gap = np.ones(image.shape, dtype=np.bool_)
-    for x0, y0, _, _ in layout.placements:
-        gap[y0 : y0 + layout.data.height, x0 : x0 + layout.data.width] = False
+    for amp in range(len(layout.names)):
+        gap[layout.region(amp)] = False
     image[gap] = 0.0

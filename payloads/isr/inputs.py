@@ -71,6 +71,11 @@ class AmpLayout:
     height: int
     width: int
 
+    def region(self, amp: int) -> tuple[slice, slice]:
+        """Return the rows and the columns that an amp fills in the image."""
+        x0, y0 = self.placements[amp, :2].tolist()
+        return slice(y0, y0 + self.data.height), slice(x0, x0 + self.data.width)
+
     @property
     def covers_image(self) -> bool:
         """Whether the amps fill every pixel of the image."""

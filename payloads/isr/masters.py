@@ -11,9 +11,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.plugin import Frame
-from payloads.raw.rice_hdu import padded_file_buffer
-from payloads.raw.segments import SegmentReader, UndecodedSegments, decode_image, drop_auxiliary_images, image_shape
-from rapid.definitions.camera.models import Amp, Box
+from payloads.raw.segments import (
+    SegmentReader,
+    UndecodedSegments,
+    drop_auxiliary_images,
+    image_shape,
+    read_pixels,
+)
+from rapid.definitions.camera.models import Amp, Box, describe_segment
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
@@ -92,9 +97,7 @@ def _read_segments(structure: FitsStructure, frame: Frame) -> tuple[NDArray[np.f
     if image_shape(hdu) != (detector.height, detector.width):
         segments = SegmentReader().read_all(UndecodedSegments(structure, detector))
         return segments.pixels.astype(np.float32), segments.amps
-    integers = np.empty(image_shape(hdu), dtype=np.int32)
-    floats = decode_image(structure, padded_file_buffer(structure, hdu.data_offset + hdu.data_length), hdu, integers)
-    image = integers if floats is None else floats
+    image = read_pixels(structure, hdu)
     pixels = [
         image[amp.trimmed.slices][:: -1 if amp.flip_y else 1, :: -1 if amp.flip_x else 1] for amp in detector.amps
     ]
@@ -103,5 +106,4 @@ def _read_segments(structure: FitsStructure, frame: Frame) -> tuple[NDArray[np.f
 
 def _trim(amp: Amp) -> Amp:
     width, height = amp.data.width, amp.data.height
-    geometry = {"raw_width": width, "raw_height": height, "data": Box(x0=0, y0=0, width=width, height=height)}
-    return amp.model_copy(update=geometry | {"serial_overscan": None, "parallel_overscan": None})
+    return amp.model_copy(update=describe_segment(Box(x0=0, y0=0, width=width, height=height), width, height))

@@ -6,16 +6,17 @@ selected. All steps work in place.
 """
 
 from collections.abc import Container
-from dataclasses import dataclass, field
 
 import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
-from payloads.calib_pixels import CalibPixels
-from payloads.isr.brighter_fatter import BrighterFatterConfig, BrighterFatterWorkspace, correct_brighter_fatter
+from payloads.array_pool import ArrayPool
+from payloads.isr.assemble import bin_image
+from payloads.isr.brighter_fatter import BrighterFatterConfig, correct_brighter_fatter
 from payloads.isr.cosmic_rays import CosmicRayConfig, find_cosmic_rays
 from payloads.isr.cti import correct_serial_cti, cti_parameters
+from payloads.isr.fused import readonly
 from payloads.isr.inputs import IsrInputs, IsrPlanes
 from payloads.isr.stability import correlate_levels, drop_shifts_from_drift, find_bias_shifts
 from payloads.kernel import kernel
@@ -33,13 +34,6 @@ class OptionalSteps(PayloadConfig):
     brighter_fatter_limits: BrighterFatterConfig = BrighterFatterConfig()
     cosmic_rays: bool = Field(default=True, description="Flag cosmic rays (plane CR).")
     cosmic_ray_search: CosmicRayConfig = CosmicRayConfig()
-
-
-@dataclass
-class OptionalWorkspace:
-    """Reused planes, created only if their step is selected."""
-
-    brighter_fatter: BrighterFatterWorkspace = field(default_factory=BrighterFatterWorkspace)
 
 
 @kernel
@@ -66,13 +60,6 @@ def _apply_dark_and_flat(
                 image[y, x] -= dark[y, x] * dark_scale
             if flat.shape[0] > 0 and flat[y, x] > np.float32(0):
                 image[y, x] /= flat[y, x]
-
-
-def _readonly_plane(values: NDArray[np.float32] | CalibPixels | None) -> NDArray[np.float32]:
-    """Return a read-only float32 plane, empty for None, so that only one kernel signature is compiled."""
-    view = np.ascontiguousarray(np.empty((0, 0)) if values is None else values, dtype=np.float32).view(np.ndarray)[...]
-    view.flags.writeable = False
-    return view
 
 
 def _measure_stability(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded_amps: Container[str]) -> None:
@@ -111,7 +98,7 @@ def apply_optional_steps(
     inputs: IsrInputs,
     planes: IsrPlanes,
     steps: OptionalSteps,
-    workspace: OptionalWorkspace,
+    workspace: ArrayPool,
     *,
     excluded: Container[str] = (),
 ) -> None:
@@ -138,21 +125,16 @@ def apply_optional_steps(
     brighter_fatter_calib = frame.calibs.get("brighter_fatter") if steps.brighter_fatter and is_in_electrons else None
     serial_cti_calib = frame.calibs.get("serial_cti") if steps.serial_cti and is_in_electrons else None
     layout = inputs.layout
-    if brighter_fatter_calib is not None or serial_cti_calib is not None:
+    moves_charge = brighter_fatter_calib is not None or serial_cti_calib is not None
+    if moves_charge:
         strip_inputs = inputs.with_calibs_cut_to_strips()
-        flat = _readonly_plane(strip_inputs.flat)
-        dark = _readonly_plane(strip_inputs.dark)
+        flat = readonly(strip_inputs.flat, np.float32, 2)
+        dark = readonly(strip_inputs.dark, np.float32, 2)
         dark_scale = np.float32(inputs.dark_scale)
         _undo_dark_and_flat(planes.image, flat, dark, dark_scale)
         if serial_cti_calib is not None:
-            correct_serial_cti(
-                planes.image,
-                layout.placements,
-                width=layout.data.width,
-                height=layout.data.height,
-                n_prescan=layout.data.x0,
-                parameters=cti_parameters(serial_cti_calib.table, layout.names),
-            )
+            parameters = cti_parameters(serial_cti_calib.table, layout.names)
+            correct_serial_cti(planes.image, layout.placements, layout.data, parameters)
             frame.calib_ids["serial_cti"] = serial_cti_calib.calib_id
             frame.applied.append("serial_cti")
         if brighter_fatter_calib is not None:
@@ -160,7 +142,7 @@ def apply_optional_steps(
                 planes.image,
                 brighter_fatter_calib.image,
                 config=steps.brighter_fatter_limits,
-                workspace=workspace.brighter_fatter,
+                workspace=workspace,
             )
             if not correction.has_diverged:
                 frame.calib_ids["brighter_fatter"] = brighter_fatter_calib.calib_id
@@ -184,13 +166,5 @@ def apply_optional_steps(
             frame.applied.append("cosmic_rays")
         frame.metrics["n_cosmic_rays"] = None if rays.has_too_many_hits else rays.n_rays
         frame.metrics["n_cosmic_ray_px"] = None if rays.has_too_many_hits else rays.n_pixels
-    is_changed = (
-        brighter_fatter_calib is not None
-        or serial_cti_calib is not None
-        or (steps.cosmic_rays and steps.cosmic_ray_search.repair)
-    )
-    if is_changed:
-        height, width = planes.binned.shape
-        row_sums = planes.image[: 8 * height].reshape(height, 8, -1).sum(axis=1, dtype=np.float32)
-        planes.binned[...] = row_sums[:, : 8 * width].reshape(height, width, 8).sum(axis=2, dtype=np.float32)
-        planes.binned /= np.float32(64)
+    if moves_charge or (steps.cosmic_rays and steps.cosmic_ray_search.repair):
+        planes.binned[...] = bin_image(planes.image, 8)

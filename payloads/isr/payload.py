@@ -18,6 +18,7 @@ from typing import ClassVar
 
 import numpy as np
 
+from payloads.array_pool import ArrayPool
 from payloads.calib_pixels import CalibPixels
 from payloads.isr.amp_metrics import measure_amps
 from payloads.isr.assemble import detector_variant_for_raw
@@ -34,9 +35,9 @@ from payloads.isr.inputs import (
     make_amp_layout,
 )
 from payloads.isr.masters import read_master
-from payloads.isr.optional import OptionalWorkspace, apply_optional_steps
+from payloads.isr.optional import apply_optional_steps
 from payloads.isr.overscan_noise import measure_parallel_noise
-from payloads.isr.readout import SegmentBuffer, read_float_segments, read_segments
+from payloads.isr.readout import read_float_segments, read_segments
 from payloads.isr.statistics import measure_region
 from payloads.isr.steps import place_amps, run_steps
 from payloads.isr.strips import full_frame_reason, restrict_inputs_to_strips, segment_rows
@@ -65,8 +66,7 @@ class _Buffers(threading.local):
 
     def __init__(self) -> None:
         self.pool, self.strip_pool = PlanePool(), PlanePool()
-        self.scratch = SegmentBuffer()
-        self.optional = OptionalWorkspace()
+        self.scratch = ArrayPool()
 
 
 _buffers = _Buffers()
@@ -116,7 +116,6 @@ class Isr:
         structure = scan(frame.raw)
         if frame.info.is_guider:
             measure_stamps(structure, frame)
-            frame.applied.append("measure_stamps")
             return
         if frame.info.is_master:
             self._calibrate_master(frame, structure)
@@ -202,7 +201,7 @@ class Isr:
         if has_colour_filters(frame.header) and not frame.info.image_type.is_calibration:
             equalise_colour_levels(planes.image)  # the means of the blocks stay the same
             frame.applied.append("colours")
-        apply_optional_steps(frame, inputs, planes, self.config, _buffers.optional, excluded=excluded)
+        apply_optional_steps(frame, inputs, planes, self.config, _buffers.scratch, excluded=excluded)
         frame.image, frame.mask, frame.variance = planes.image, planes.mask, planes.variance
         frame.binned = planes.binned
         measure_amps(frame, inputs, planes, excluded)

@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.array_pool import ArrayPool
 from payloads.isr.inputs import AmpLayout
 from payloads.isr.streaming import stream_row
 from payloads.kernel import kernel
@@ -240,7 +241,7 @@ def read_segments(
     segments: UndecodedSegments,
     layout: AmpLayout,
     out: Readout,
-    scratch: "SegmentBuffer",
+    scratch: ArrayPool,
     *,
     rows: NDArray[np.intp] | None = None,
 ) -> bool:
@@ -282,21 +283,9 @@ def read_segments(
         if (stored := segments.view(amp)) and not stored.is_float and segments.shape[1] >= N_LANES:
             read_stored(stored, layout, amp, out, rows)
             continue
-        pixels = scratch.get(segments.shape)
+        pixels = scratch.array("segment", segments.shape, np.int32)
         if segments.decode(amp, pixels) is not None:
             return False
         _store_segment(pixels[selection], geometry, out.counts, out.serial[amp], out.parallel[amp])
+        del pixels  # so that its memory is used again
     return True
-
-
-class SegmentBuffer:
-    """Buffer for one segment, created at its first use and kept."""
-
-    def __init__(self) -> None:
-        self._pixels: NDArray[Any] | None = None
-
-    def get(self, shape: tuple[int, int]) -> NDArray[np.int32]:
-        """Return an array of a given shape with arbitrary content."""
-        if self._pixels is None or self._pixels.shape != shape:
-            self._pixels = np.empty(shape, dtype=np.int32)
-        return self._pixels

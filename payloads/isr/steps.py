@@ -428,8 +428,8 @@ def run_steps(stack: NDArray[Any], inputs: IsrInputs) -> IsrPlanes:
     image[invalid | ~is_in_amp] = 0.0
     variance[invalid | ~is_in_amp] = NO_DATA_VARIANCE
     planes.variance[...] = variance
-    for amp, (x0, y0, _, _) in enumerate(layout.placements):
-        amp_mask = mask[y0 : y0 + imaging_box.height, x0 : x0 + imaging_box.width]
+    for amp in range(n_amps):
+        amp_mask = mask[layout.region(amp)]
         planes.flag_counts[amp] = [np.count_nonzero(amp_mask & plane) for plane in (SAT, SUSPECT, BAD)]
     long_runs = interpolate_rows(image, planes.variance, mask) if inputs.interpolate else []
     height, width = planes.binned.shape

@@ -104,11 +104,6 @@ class MeasuredImage:
             np.column_stack((positions[:, 0], self.strips.to_detector(positions[:, 1]))) if self.strips else positions
         )
 
-    @property
-    def shape(self) -> tuple[int, int]:
-        """Height and width [px]."""
-        return self.image.shape[0], self.image.shape[1]
-
     @cached_property
     def sigma_px(self) -> float:
         """Median Gaussian sigma of the PSF stars [px]."""
@@ -200,7 +195,7 @@ def measure_areas(
     """
     quality, mask = measured.quality, measured.mask
     source_areas, star_areas = (
-        find_area(table.x, table.y, measured.shape) for table in (quality.sources, quality.stars)
+        find_area(table.x, table.y, measured.image.shape) for table in (quality.sources, quality.stars)
     )
     sampled = slice(MASK_STEP // 2, None, MASK_STEP)
     fwhm_arcsec = SIGMA_TO_FWHM * measured.scale_arcsec * quality.stars.sigma_px
@@ -320,7 +315,7 @@ def _compare_with_catalogue(measured: MeasuredImage, solution: AstrometricSoluti
     positions, expected_mag = design_matrix @ to_pixels, catalogue.mag - zero_point_mag
     if measured.strips:
         positions[:, 1] = measured.strips.to_image(positions[:, 1], edge_px=EDGE_MARGIN_PX)
-    area = find_area(positions[:, 0], positions[:, 1], measured.shape, edge_px=EDGE_MARGIN_PX)
+    area = find_area(positions[:, 0], positions[:, 1], measured.image.shape, edge_px=EDGE_MARGIN_PX)
     # The catalogue has its brightest stars first.
     expected_indices = np.flatnonzero((expected_mag < measured.completeness_mag) & (area >= 0))[:MAX_CATALOGUE_STARS]
     if rank < 3 or not len(expected_indices):

@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from pydantic import Field, model_validator
 
 from payloads.gaussian import MAD_TO_SIGMA
-from payloads.plugin import Frame, Metric, PayloadConfig
+from payloads.plugin import Frame, PayloadConfig
 from payloads.quality.measure import QualitySettings, measure_quality, robust_scatter
 from payloads.quality.sky import SkyWorkspace
 from payloads.quality.stars import STAR_REJECT_PLANES
@@ -144,23 +144,18 @@ class EncircledEnergy:
             fraction: np.array([find_enclosing_radius(growth, fraction) for growth in curves]) * scale_arcsec
             for fraction in ENCIRCLED_FRACTIONS
         }
-        metrics: dict[str, Metric] = {
-            f"ee{round(100 * fraction)}_radius_arcsec": None for fraction in ENCIRCLED_FRACTIONS
-        }
-        metrics["ee80_radius_scatter_arcsec"] = None
+        has_enough = len(growth_curves) >= self.config.min_stars
+        metrics = frame.metrics
+        for fraction, values in radii.items():
+            metrics[f"ee{round(100 * fraction)}_radius_arcsec"] = float(np.median(values)) if has_enough else None
+        metrics["ee80_radius_scatter_arcsec"] = robust_scatter(radii[0.8]) if has_enough else None
         metrics["n_ee_stars"] = len(growth_curves)
-        metrics["ee_note"] = (
-            f"too few stars ({len(growth_curves)})" if len(growth_curves) < self.config.min_stars else None
-        )
-        if len(growth_curves) >= self.config.min_stars:
-            for fraction, values in radii.items():
-                metrics[f"ee{round(100 * fraction)}_radius_arcsec"] = float(np.median(values))
-            metrics["ee80_radius_scatter_arcsec"] = robust_scatter(radii[0.8])
+        metrics["ee_note"] = None if has_enough else f"too few stars ({len(growth_curves)})"
+        if has_enough:
             frame.tables["growth"] = {
                 "radius_arcsec": [float(k * STEP_PX * scale_arcsec) for k in range(curves.shape[1])],
                 "fraction": [float(value) for value in np.median(curves, axis=0)],
             }
-        frame.metrics.update(metrics)
         for amp in frame.detector.amps:
             rows, columns = amp.trimmed.slices
             amp_stars = [

@@ -32,8 +32,8 @@ def collect_reference_stars(
         Parity of the camera: whether its images are mirrored.
     """
     reference_values = load_reference_values()
-    positions: list[tuple[float, float]] = []
-    band_magnitudes: list[tuple[str, float]] = []
+    rows: list[tuple[float, float, float]] = []
+    bands: list[str] = []
     n_frames = 0
     parity: Parity = 1
     for frame in frames:
@@ -45,7 +45,7 @@ def collect_reference_stars(
         clear_sky_values = reference_values.lookup(info.camera, band, info.day_obs)
         extinction_mag = (clear_sky_values.extinction_mag if clear_sky_values else 0.0) * (info.airmass - 1.0)
         star_measurements = [
-            ((ra, dec), (band, magnitude - aperture_correction_mag - extinction_mag))
+            (ra, dec, magnitude - aperture_correction_mag - extinction_mag)
             for ra, dec, magnitude, is_psf in zip(
                 stars["ra_deg"], stars["dec_deg"], stars["instrument_mag"], stars["is_psf_star"], strict=True
             )
@@ -53,11 +53,8 @@ def collect_reference_stars(
         ]
         n_frames += bool(star_measurements)
         parity = frame.camera.parity
-        positions += [position for position, _ in star_measurements]
-        band_magnitudes += [row for _, row in star_measurements]
-    table = np.array(positions, dtype=np.float64).reshape(-1, 2)
-    magnitudes = {
-        band: np.array([magnitude if star_band == band else np.nan for star_band, magnitude in band_magnitudes])
-        for band in sorted({band for band, _ in band_magnitudes})
-    }
-    return table[:, 0], table[:, 1], magnitudes, n_frames, parity
+        rows += star_measurements
+        bands += [band] * len(star_measurements)
+    ra_deg, dec_deg, total_mag = np.array(rows, dtype=np.float64).reshape(-1, 3).T
+    magnitudes = {band: np.where(np.array(bands) == band, total_mag, np.nan) for band in sorted(set(bands))}
+    return ra_deg, dec_deg, magnitudes, n_frames, parity

@@ -75,11 +75,10 @@ def load_reference_values(path: Path = PACKAGED_VALUES_PATH) -> ReferenceValues:
 
 @dataclass(frozen=True)
 class ZeroPoint:
-    """A zero point, its error, the scatter of single stars about it (all mag), and the number of stars."""
+    """A zero point and its error [mag], and the number of stars."""
 
     zero_point_mag: float
     error_mag: float
-    scatter_mag: float
     n_stars: int
 
 
@@ -124,10 +123,9 @@ def fit_zero_point(
         keep = is_within_limits
     kept_differences, weight = difference[keep], 1.0 / error[keep] ** 2
     n = len(kept_differences)
-    scatter = float(np.sqrt(np.sum((kept_differences - centre) ** 2) / max(n - 1, 1)))
     chi2 = float(np.sum(weight * (kept_differences - centre) ** 2)) / max(n - 1, 1)
     mean_error = math.sqrt(max(chi2, 1.0) / float(weight.sum()))
-    return ZeroPoint(centre, mean_error, scatter, n)
+    return ZeroPoint(centre, mean_error, n)
 
 
 def compute_transparency(zero_point_mag: float, *, clear_mag: float, extinction_mag: float, airmass: float) -> float:

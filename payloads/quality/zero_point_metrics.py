@@ -30,24 +30,17 @@ def make_zero_point_metrics(
     """
     airmass, time_s = frame.info.airmass, frame.info.exposure_time_s or 1.0
     extinction = clear_sky_values.extinction_mag if clear_sky_values else 0.0
+    clear_mag = clear_sky_values.zero_point_mag if clear_sky_values else None
     zero_point: float | None = fit.zero_point_mag
-    transparency: float | None = None
-    if is_relative and airmass is not None:
+    if is_relative:
         # The catalogue was measured with this instrument on a clear night, so any difference from it is extinction.
+        zero_point = None if clear_mag is None or airmass is None else clear_mag + fit.zero_point_mag
+        clear_mag = 0.0
+    transparency = limiting_mag = None
+    if clear_mag is not None and airmass is not None:
         transparency = compute_transparency(
-            fit.zero_point_mag, clear_mag=0.0, extinction_mag=extinction, airmass=airmass
+            fit.zero_point_mag, clear_mag=clear_mag, extinction_mag=extinction, airmass=airmass
         )
-        zero_point = clear_sky_values.zero_point_mag + fit.zero_point_mag if clear_sky_values else None
-    elif is_relative:
-        zero_point = None
-    elif clear_sky_values is not None and airmass is not None:
-        transparency = compute_transparency(
-            fit.zero_point_mag,
-            clear_mag=clear_sky_values.zero_point_mag,
-            extinction_mag=extinction,
-            airmass=airmass,
-        )
-    limiting_mag = None
     noise = quality.sky.noise
     if zero_point is not None and noise:
         sigma = float(np.median(quality.stars.sigma_px[quality.stars.is_psf]))

@@ -69,7 +69,7 @@ class DecoderProcess:
             timer = threading.Timer(timeout_s, kill_process)
             timer.start()
             try:
-                process.stdin.write(len(data).to_bytes(LENGTH_PREFIX_BYTES, "little") + data)
+                process.stdin.write(_encode_message(data))
                 process.stdin.flush()
                 response = json.loads(_read_message(process.stdout))
                 pixel_bytes = _read_message(process.stdout)
@@ -111,6 +111,10 @@ class DecoderProcess:
         process.wait()
 
 
+def _encode_message(data: bytes) -> bytes:
+    return len(data).to_bytes(LENGTH_PREFIX_BYTES, "little") + data
+
+
 def _read_message(stream: Any) -> bytes:
     """Read the length prefix of the next message, then the message; raise EOFError if the stream ends early."""
     length_prefix = stream.read(LENGTH_PREFIX_BYTES)
@@ -147,13 +151,7 @@ def serve_requests(requests: BinaryIO, responses: BinaryIO) -> None:
             pixel_bytes = pixels.tobytes()
         except Exception as error:  # noqa: BLE001 - the caller gets any error that a bad file causes in astropy
             response = {"error": str(error) or type(error).__name__}
-        response_json = json.dumps(response).encode()
-        responses.write(
-            len(response_json).to_bytes(LENGTH_PREFIX_BYTES, "little")
-            + response_json
-            + len(pixel_bytes).to_bytes(LENGTH_PREFIX_BYTES, "little")
-            + pixel_bytes
-        )
+        responses.writelines(map(_encode_message, (json.dumps(response).encode(), pixel_bytes)))
         responses.flush()
 
 

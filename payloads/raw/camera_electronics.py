@@ -10,8 +10,7 @@ from numpy.typing import NDArray
 
 from payloads.isr.statistics import clipped_statistics
 from payloads.raw.camera_layout import InferredAmp, InferredLayout
-from payloads.raw.rice_hdu import padded_file_buffer
-from payloads.raw.segments import decode_image, image_shape, max_representable_adu
+from payloads.raw.segments import max_representable_adu, read_pixels
 from rapid.definitions.camera.sections import Section
 from rapid.definitions.exposure.fits_header import FitsStructure, Hdu
 from rapid.definitions.exposure.header_values import HeaderValues
@@ -120,14 +119,6 @@ def measure_noise_adu(structure: FitsStructure, image: Hdu, amp: InferredAmp, *,
     return noise_of_differences / math.sqrt(2.0) if noise_of_differences > 0 else None
 
 
-def read_pixels(structure: FitsStructure, image: Hdu) -> NDArray[Any]:
-    """Return the pixels of an image [ADU]."""
-    pixels = np.empty(image_shape(image), dtype=np.int32)
-    buffer = padded_file_buffer(structure, image.data_offset + image.data_length)
-    non_integer = decode_image(structure, buffer, image, pixels)
-    return pixels if non_integer is None else non_integer
-
-
 def measure_gain(flats: Sequence[FitsStructure], biases: Sequence[FitsStructure], amp: InferredAmp) -> float | None:
     """Return the gain of ``amp`` [electron/ADU] from the noise of two flats; None if they are unsuitable.
 
@@ -223,7 +214,7 @@ def make_amp_table(
     types = {ccd_type.name: ccd_type for ccd_type in layout.types}
     for detector in layout.detectors:
         for amp in types[detector.ccd_type_name].amps:
-            amp_electronics = _read_amp_electronics(detector.images, amp, primary)
+            amp_electronics = read_electronics(detector.images[amp.image_number - 1], primary, amp.key_suffix)
             if amp_electronics.gain is None:
                 return []
             rows.append(
@@ -239,7 +230,3 @@ def make_amp_table(
                 }
             )
     return rows if len(rows) > 1 else []
-
-
-def _read_amp_electronics(images: Sequence[Hdu], amp: InferredAmp, primary: Mapping[str, Any]) -> HeaderElectronics:
-    return read_electronics(images[amp.image_number - 1], primary, amp.key_suffix)

@@ -181,11 +181,9 @@ def _make_detector(number: int, label: str, images: list[Hdu]) -> InferredDetect
     ccd_sections = [ccd_section for image in images if (ccd_section := parse_section(image.header.get("DETSEC")))]
     # DETSEC is in unbinned pixels.
     binning = read_binning(HeaderValues(images[0].header))
-    x_px = (
-        sum(ccd_section[0] + ccd_section[1] for ccd_section in ccd_sections) / max(1, 2 * len(ccd_sections)) / binning
-    )
-    y_px = (
-        sum(ccd_section[2] + ccd_section[3] for ccd_section in ccd_sections) / max(1, 2 * len(ccd_sections)) / binning
+    x_px, y_px = (
+        sum(section[axis] + section[axis + 1] for section in ccd_sections) / max(1, 2 * len(ccd_sections)) / binning
+        for axis in (0, 2)
     )
     # If a CCD has several images, each is flipped separately as an amp.
     is_upside_down = (

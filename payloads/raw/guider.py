@@ -14,7 +14,7 @@ from numpy.typing import NDArray
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.plugin import Frame
 from payloads.raw.rice_hdu import padded_file_buffer
-from payloads.raw.segments import decode_image, image_shape
+from payloads.raw.segments import read_pixels
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.errors import CorruptRawError
 
@@ -75,9 +75,7 @@ def read_stamps(structure: FitsStructure) -> Iterator[Stamp]:
     buffer = padded_file_buffer(structure, data_end_offset)
     for index in indices:
         hdu = structure.hdus[index]
-        counts = np.empty(image_shape(hdu), dtype=np.int32)
-        float_pixels = decode_image(structure, buffer, hdu, counts)
-        image = (counts if float_pixels is None else float_pixels).astype(np.float32)
+        image = read_pixels(structure, hdu, buffer).astype(np.float32)
         yield Stamp(image, hdu.header.get("STMPTMJD") or hdu.header.get("STMPTIME"))
 
 
@@ -105,6 +103,7 @@ def measure_stamps(structure: FitsStructure, frame: Frame) -> None:
         table["y_px"].append(centre[1] if centre else None)
         table["flux_adu"].append(float((stamp - background_adu).sum()) if centre else None)
     frame.tables["stamps"] = table
+    frame.applied.append("measure_stamps")
     xs = np.array([x for x in table["x_px"] if x is not None])
     ys = np.array([y for y in table["y_px"] if y is not None])
     frame.metrics.update(

@@ -17,8 +17,9 @@ from numpy.typing import NDArray
 from payloads.raw.apart import decoder
 from payloads.raw.rice_hdu import RiceTiles, find_rice_tiles, padded_file_buffer
 from rapid.base.text.plurals import pluralize
-from rapid.definitions.camera.models import Amp, Box, Detector
+from rapid.definitions.camera.models import Amp, Box, Detector, describe_segment
 from rapid.definitions.camera.sections import parse_section as parse_section
+from rapid.definitions.camera.sections import section_size
 from rapid.definitions.exposure.fits_header import BLOCK_BYTES, CARD_BYTES, MAX_PIXELS, FitsStructure, Hdu
 from rapid.errors import CorruptRawError, UnlikeCameraError
 
@@ -95,17 +96,7 @@ def _with_header_geometry(amp: Amp, hdu: Hdu, shape: tuple[int, int]) -> Amp:
             field="DATASEC",
         )
     data = Box(x0=x1 - 1, y0=y1 - 1, width=width, height=height)
-    serial_overscan = Box(x0=data.x1, y0=data.y0, width=nx - data.x1, height=height) if nx > data.x1 else None
-    parallel_overscan = Box(x0=data.x0, y0=data.y1, width=width, height=ny - data.y1) if ny > data.y1 else None
-    return amp.model_copy(
-        update={
-            "raw_width": nx,
-            "raw_height": ny,
-            "data": data,
-            "serial_overscan": serial_overscan,
-            "parallel_overscan": parallel_overscan,
-        }
-    )
+    return amp.model_copy(update=describe_segment(data, nx, ny))
 
 
 def _binning_hint(nx: int, ny: int, amp: Amp) -> str:
@@ -125,13 +116,9 @@ def matches_detector(structure: FitsStructure, detector: Detector) -> bool:
     for hdu in structure.hdus:
         if hdu.is_image:
             section = parse_section(hdu.header.get("DATASEC"))
-            if section is not None:
-                size = abs(section[1] - section[0]) + 1, abs(section[3] - section[2]) + 1
-                if size == (amp.data.width, amp.data.height):
-                    return True
-            if section is None and image_shape(hdu) != (amp.raw_height, amp.raw_width):
-                return False
-            return section is None
+            if section is None:
+                return image_shape(hdu) == (amp.raw_height, amp.raw_width)
+            return section_size(section) == (amp.data.width, amp.data.height)
     return False
 
 
@@ -205,8 +192,7 @@ def _read_blank(hdu: Hdu) -> int | None:
 
 def _extract_extension(structure: FitsStructure, hdu: Hdu) -> bytes:
     """Return a FITS file with only this extension, so that astropy neither reads nor fails on the other HDUs."""
-    previous = structure.hdus[hdu.index - 1]
-    begin = previous.data_offset + -(-previous.data_length // BLOCK_BYTES) * BLOCK_BYTES
+    begin = structure.hdus[hdu.index - 1].end_offset
     content = bytes(structure.data[begin : hdu.data_offset + hdu.data_length])
     cards = [f"{key:8}= {value:>20}" for key, value in (("SIMPLE", "T"), ("BITPIX", "8"), ("NAXIS", "0"))]
     primary = "".join(card.ljust(CARD_BYTES) for card in (*cards, "END"))
@@ -293,6 +279,15 @@ def decode_image(
     return _with_blanks(out, hdu)
 
 
+def read_pixels(structure: FitsStructure, hdu: Hdu, buffer: NDArray[np.uint8] | None = None) -> NDArray[Any]:
+    """Return the pixels of an image HDU, as 32-bit integers if they fit. The arguments are those of `decode_image`."""
+    if buffer is None:
+        buffer = padded_file_buffer(structure, hdu.data_offset + hdu.data_length)
+    integers = np.empty(image_shape(hdu), dtype=np.int32)
+    floats = decode_image(structure, buffer, hdu, integers)
+    return integers if floats is None else floats
+
+
 def _with_blanks(pixels: NDArray[np.int32], hdu: Hdu) -> NDArray[np.float32] | None:
     """Return the pixels with NaN for blank ones; None if there is none."""
     blank = _read_blank(hdu)
@@ -342,9 +337,7 @@ class SegmentExtractor:
         """
         pixels = self._pixels.get(hdu.index)
         if pixels is None:
-            full_image = np.empty(image_shape(hdu), dtype=np.int32)
-            float_pixels = decode_image(self._structure, buffer, hdu, full_image)
-            pixels = self._pixels[hdu.index] = full_image if float_pixels is None else float_pixels
+            pixels = self._pixels[hdu.index] = read_pixels(self._structure, hdu, buffer)
         segment = out if pixels.dtype == np.int32 else np.empty(out.shape, dtype=pixels.dtype)
         if amp.sections is None:
             raise CorruptRawError(f"{amp.name} has no section in an image of several amps")

@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 from payloads.trend.channels import Channels
 from payloads.trend.decompose import Scale
 from payloads.trend.findings import DetectedChange, Kind, cluster_findings, merge_cluster
-from payloads.trend.models import Alarm, AlarmState, Scope, SeriesArrays, day_obs_of_ordinal, day_obs_to_date
+from payloads.trend.models import Alarm, AlarmState, Scope, SeriesArrays, SeriesKey, day_obs_of_ordinal, day_obs_to_date
 from payloads.trend.policy import MetricPolicy
 from payloads.trend.search import MetricValues, search_for_changes
 from rapid.definitions.metrics import find_unit
@@ -138,13 +138,8 @@ def _make_alarm(
         and day_obs_of_ordinal(finding.onset) < int(series.days[-1])
     )
     return Alarm(
-        camera=key.camera,
+        **key.model_dump(include=set(SeriesKey.model_fields)),
         series=series.series,
-        metric=key.metric,
-        image_type=key.image_type,
-        condition=key.condition,
-        pipeline=key.pipeline,
-        run=key.run,
         scope=Scope(finding.scope),
         raft=raft,
         detector=finding.detector,

@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
 from enum import StrEnum
+from typing import Any
 
 import numpy as np
 
@@ -153,14 +154,8 @@ def merge_cluster(
 ) -> DetectedChange:
     """Return one finding for a whole cluster, with the median date and size."""
     best = max(cluster, key=lambda finding: finding.significance)
-    return replace(
-        best,
-        scope=scope,
-        detector=detector,
-        channel=None,
-        onset=float(np.median([finding.onset for finding in cluster])),
-        size=float(np.median([finding.size for finding in cluster])),
-        before=float(np.median([finding.before for finding in cluster])),
-        base=float(np.median([finding.base for finding in cluster])),
-        n_channels=n_channels,
-    )
+    medians: dict[str, Any] = {
+        name: float(np.median([getattr(finding, name) for finding in cluster]))
+        for name in ("onset", "size", "before", "base")
+    }
+    return replace(best, scope=scope, detector=detector, channel=None, n_channels=n_channels, **medians)

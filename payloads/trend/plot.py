@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
 FORMATS = ("png", "svg", "pdf")
+DPI = 110
 DRIFT_VALUES = {
     "change": "change",
     "percent": "change_percent",
@@ -38,13 +39,7 @@ def get_plot_format(path: Path) -> str:
     return suffix
 
 
-def plot_history(
-    histories: Sequence[SeriesHistory],
-    events: TrendEvents,
-    *,
-    file_format: str = "png",
-    dpi: int = 110,
-) -> bytes:
+def plot_history(histories: Sequence[SeriesHistory], events: TrendEvents, *, file_format: str = "png") -> bytes:
     """Plot a detector's metric over time, with one panel for each series.
 
     Dashed lines are new calibs, grey bands exclusions, red marks open alarms, yellow marks acknowledged ones.
@@ -52,7 +47,7 @@ def plot_history(
     from matplotlib.figure import Figure
 
     n = max(len(histories), 1)
-    figure = Figure(figsize=(11, 2.2 + 2.6 * n), dpi=dpi, layout="constrained")
+    figure = Figure(figsize=(11, 2.2 + 2.6 * n), dpi=DPI, layout="constrained")
     panels = figure.subplots(n, 1, squeeze=False, sharex=True)[:, 0]
     for axes, history in zip(panels, histories, strict=False):
         days = np.array([day_obs_to_date(day) for day in history.days], dtype="datetime64[D]")
@@ -101,9 +96,7 @@ def _draw_events(axes: "Axes", history: SeriesHistory, events: TrendEvents) -> N
         )
 
 
-def plot_map(
-    camera: Camera, drift: DriftMap, *, show: str = "change", file_format: str = "png", dpi: int = 110
-) -> bytes:
+def plot_map(camera: Camera, drift: DriftMap, *, show: str = "change", file_format: str = "png") -> bytes:
     """Plot the change in a metric for every amplifier at its position in the focal plane.
 
     Parameters
@@ -132,7 +125,7 @@ def plot_map(
             polygons.append(origin + u[:, None] * x_edge + v[:, None] * y_edge)
             values.append(np.nan if value is None else value)
     masked_values = np.ma.masked_invalid(np.array(values, float))
-    figure = Figure(figsize=(9.5, 8.5), dpi=dpi, layout="constrained")
+    figure = Figure(figsize=(9.5, 8.5), dpi=DPI, layout="constrained")
     axes = figure.add_subplot()
     collection = PolyCollection(
         polygons, array=masked_values, cmap="viridis" if show == "last" else "RdBu_r", edgecolors="none"

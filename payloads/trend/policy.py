@@ -49,12 +49,7 @@ class MetricPolicy(FrozenModel):
     @property
     def search(self) -> SearchConfig:
         """The search thresholds of this entry."""
-        return SearchConfig(
-            step_sigma=self.sigma,
-            drift_sigma=self.sigma,
-            outlier_sigma=self.outlier_sigma,
-            min_change=self.min_change,
-        )
+        return SearchConfig(sigma=self.sigma, outlier_sigma=self.outlier_sigma, min_change=self.min_change)
 
 
 class TrendPolicy(FrozenModel):

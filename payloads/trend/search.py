@@ -59,8 +59,7 @@ DEAD_THRESHOLD = float(np.log(0.1))
 class SearchConfig:
     """The detection thresholds for changes."""
 
-    step_sigma: float = 9.0
-    drift_sigma: float = 9.0
+    sigma: float = 9.0
     outlier_sigma: float = 10.0
     min_change: float = 0.0
     """Minimum change in the values transformed by `transform_to_scale`. For ``ratio`` it is a fraction of the level."""
@@ -143,9 +142,8 @@ class _LevelSearch:
         noise, white_noise = self._estimate_noise(sigma, wander)
         times = self.days.astype(np.float64)
         step, slope = kernels.scan_columns(cleaned, times, MIN_VALUES_FOR_LARGE_STEP, MIN_VALUES_FOR_LARGE_STEP)
-        threshold = min(self.config.step_sigma, self.config.drift_sigma)
         with np.errstate(invalid="ignore"):
-            candidate_columns = np.flatnonzero(np.maximum(step, slope) > threshold * noise)
+            candidate_columns = np.flatnonzero(np.maximum(step, slope) > self.config.sigma * noise)
         findings: list[DetectedChange] = []
         changes_by_column: dict[int, list[Change]] = {}
         for column in candidate_columns:
@@ -153,7 +151,7 @@ class _LevelSearch:
                 times,
                 cleaned[:, column],
                 noise=float(noise[column]),
-                threshold=threshold,
+                threshold=self.config.sigma,
                 min_size=max(self.config.min_change, self.config.min_noise * float(sigma[column])),
             )
             if self.scale is Scale.COUNT and len(changes) == 1 and changes[0].slope is not None:
@@ -191,16 +189,20 @@ class _LevelSearch:
             kind = Kind.DEAD
         elif self.scale is Scale.COUNT and kind is Kind.DRIFT and change.size > 0.0:
             kind = Kind.GROWTH
+        fit = {name: value for name, value in vars(change).items() if name != "shape"}
+        return self._make_finding(column, kind, **fit)
+
+    def make_outlier(self, row: int, column: int, *, size: float, sigma: float, before: float = 0.0) -> DetectedChange:
+        """Return the finding of a single value that deviates by ``size`` from the level ``before``."""
         return self._make_finding(
-            column,
-            kind,
-            onset=change.onset,
-            onset_error=change.onset_error,
-            size=change.size,
-            size_error=change.size_error,
-            before=change.before,
-            significance=change.significance,
-            slope=change.slope,
+            int(column),
+            Kind.OUTLIER,
+            onset=float(self.days[row]),
+            onset_error=0.5,
+            size=float(size),
+            size_error=float(sigma),
+            before=float(before),
+            significance=float(abs(size) / sigma),
         )
 
     def _make_finding(self, column: int, kind: Kind, **fields: float | None) -> DetectedChange:
@@ -242,19 +244,11 @@ class _LevelSearch:
                 # Unless a normal day precedes it, the value may be the end of an earlier level.
                 has_normal_predecessor = (np.abs(residual[low:row] - (residual[row] - deviations)) <= limit).any(axis=0)
                 is_outlier = has_context & has_normal_predecessor & (size > limit)
-            findings += [
-                self._make_finding(
-                    int(column),
-                    Kind.OUTLIER,
-                    onset=float(self.days[row]),
-                    onset_error=0.5,
-                    size=float(deviations[column]),
-                    size_error=float(sigma[column]),
-                    before=float(residual[row, column] - deviations[column]),
-                    significance=float(size[column] / sigma[column]),
+            for column in np.flatnonzero(is_outlier).tolist():
+                before = residual[row, column] - deviations[column]
+                findings.append(
+                    self.make_outlier(int(row), column, size=deviations[column], sigma=sigma[column], before=before)
                 )
-                for column in np.flatnonzero(is_outlier)
-            ]
         return findings
 
 
@@ -292,16 +286,7 @@ def _find_outlier_exposures(
                 & (days >= first_outlier_day)[:, None]
             )
         for row, column in zip(*np.nonzero(is_outlier), strict=True):
-            finding = searcher._make_finding(
-                int(column),
-                Kind.OUTLIER,
-                onset=float(days[row]),
-                onset_error=0.5,
-                size=float(level.values[row, column]),
-                size_error=float(sigma[column]),
-                before=0.0,
-                significance=float(size[row, column] / sigma[column]),
-            )
+            finding = searcher.make_outlier(row, column, size=level.values[row, column], sigma=sigma[column])
             findings.append(replace(finding, row=int(rows[row])))
     return findings
 

@@ -320,29 +320,15 @@ def check_metric(name: str) -> str:
     ValueError: no metric sky_levle_e; did you mean sky_level_e?
     """
     prefix = re.split(r"[*?\[]", name)[0]
-    catalogue = metric_catalogue()
+    catalogue, suggestion = metric_catalogue(), None
     if prefix == name:
         name_variants = [name, split_metric_name(name)[0]]
         is_known = any(fnmatchcase(variant, listed_name) for listed_name in catalogue for variant in name_variants)
-        mistakes = (
-            ()
-            if is_known
-            else (
-                (variant, correct_name)
-                for variant in name_variants
-                if (correct_name := find_misspelled(variant, catalogue))
-            )
-        )
-        suggestion = next(
-            (
-                name.replace(variant, correct_name) if variant in name else correct_name
-                for variant, correct_name in mistakes
-            ),
-            None,
-        )
-    elif any(listed_name.startswith(prefix) for listed_name in catalogue):
-        suggestion = None
-    else:
+        for variant in () if is_known else name_variants:
+            if correct_name := find_misspelled(variant, catalogue):
+                suggestion = name.replace(variant, correct_name) if variant in name else correct_name
+                break
+    elif not any(listed_name.startswith(prefix) for listed_name in catalogue):
         prefixes = {
             listed_name[: len(prefix) + extra]: listed_name for extra in (-1, 1, 0) for listed_name in catalogue
         }

@@ -6,6 +6,7 @@ They are ``/healthz`` (liveness), ``/readyz`` (readiness) and ``/metrics`` (Prom
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
 
 from fastapi import APIRouter, FastAPI, Response
 from prometheus_client import CONTENT_TYPE_LATEST, generate_latest
@@ -18,6 +19,7 @@ SCRAPE_TIMEOUT_S = 2.0
 """Maximum time that a Prometheus scrape waits for Redis [s]. After that, the previous values are returned."""
 
 
+@dataclass
 class HealthChecks:
     """Checks for the health endpoints of a role.
 
@@ -33,18 +35,10 @@ class HealthChecks:
         Awaited before the metrics are returned, for example to read the job queue's status.
     """
 
-    def __init__(
-        self,
-        check: Callable[[], Awaitable[None]],
-        ready: asyncio.Event,
-        *,
-        routers: tuple[APIRouter, ...] = (),
-        before_scrape: Callable[[], Awaitable[None]] | None = None,
-    ) -> None:
-        self.before_scrape = before_scrape
-        self.check = check
-        self.ready = ready
-        self.routers = routers
+    check: Callable[[], Awaitable[None]]
+    ready: asyncio.Event
+    routers: tuple[APIRouter, ...] = ()
+    before_scrape: Callable[[], Awaitable[None]] | None = None
 
 
 def make_health_app(health: HealthChecks) -> FastAPI:

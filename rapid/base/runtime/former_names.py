@@ -286,28 +286,33 @@ def _accept_former_keywords(function: Callable[..., Any], current_names: Mapping
     return call
 
 
-def _with_former_names(spec: ModuleSpec) -> ModuleSpec:
-    """Return a module spec whose loader adds the module's entries in `FORMER_NAMES` and `FORMER_KEYWORDS`."""
+def call_after_import(spec: ModuleSpec, action: Callable[[ModuleType], None]) -> ModuleSpec:
+    """Return a module spec whose loader runs the module unchanged, and then passes it to ``action``."""
     loader: Any = spec.loader
     execute = loader.exec_module
 
     def exec_module(module: ModuleType) -> None:
         execute(module)
-        current_names, keywords = FORMER_NAMES.get(spec.name, {}), FORMER_KEYWORDS.get(spec.name, {})
-
-        def get_attribute(name: str) -> Any:
-            if name not in current_names:
-                raise AttributeError(f"module {spec.name!r} has no attribute {name!r}")
-            target = current_names[name]
-            value = resolve_name(target if ":" in target else f"{spec.name}:{target}")
-            return _accept_former_keywords(value, keywords[name]) if name in keywords else value
-
-        for name in keywords.keys() & vars(module).keys():
-            setattr(module, name, _accept_former_keywords(getattr(module, name), keywords[name]))
-        module.__dict__.setdefault("__getattr__", get_attribute)
+        action(module)
 
     loader.exec_module = exec_module
     return spec
+
+
+def _add_former_names(module: ModuleType) -> None:
+    """Add a module's entries in `FORMER_NAMES` and `FORMER_KEYWORDS` to it."""
+    current_names, keywords = FORMER_NAMES.get(module.__name__, {}), FORMER_KEYWORDS.get(module.__name__, {})
+
+    def get_attribute(name: str) -> Any:
+        if name not in current_names:
+            raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
+        target = current_names[name]
+        value = resolve_name(target if ":" in target else f"{module.__name__}:{target}")
+        return _accept_former_keywords(value, keywords[name]) if name in keywords else value
+
+    for name in keywords.keys() & vars(module).keys():
+        setattr(module, name, _accept_former_keywords(getattr(module, name), keywords[name]))
+    module.__dict__.setdefault("__getattr__", get_attribute)
 
 
 class FormerNames(MetaPathFinder):
@@ -320,7 +325,7 @@ class FormerNames(MetaPathFinder):
         del target
         if fullname in FORMER_NAMES or fullname in FORMER_KEYWORDS:
             spec = PathFinder.find_spec(fullname, path)
-            return None if spec is None else _with_former_names(spec)
+            return None if spec is None else call_after_import(spec, _add_former_names)
         current = find_current_name(fullname)
         return None if current is None else ModuleSpec(fullname, _AliasLoader(current))
 

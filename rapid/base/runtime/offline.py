@@ -7,28 +7,14 @@ error of the Earth's rotation angle (UT1 - UTC) is still below one second of tim
 
 import sys
 from collections.abc import Sequence
-from importlib.abc import Loader, MetaPathFinder
+from importlib.abc import MetaPathFinder
 from importlib.machinery import ModuleSpec, PathFinder
 from types import ModuleType
 from typing import Any, cast
 
+from rapid.base.runtime.former_names import call_after_import
+
 IERS_MODULE = "astropy.utils.iers.iers"
-
-
-class _OfflineIersLoader(Loader):
-    """Loads astropy's IERS module unchanged, then disables its downloads."""
-
-    def __init__(self, loader: Loader) -> None:
-        self._loader = loader
-
-    def create_module(self, spec: ModuleSpec) -> ModuleType | None:
-        """Delegate to the module's own loader."""
-        return self._loader.create_module(spec)
-
-    def exec_module(self, module: ModuleType) -> None:
-        """Run the module, then disable its downloads."""
-        self._loader.exec_module(module)
-        _disable_downloads(module)
 
 
 class _IersModuleFinder(MetaPathFinder):
@@ -37,12 +23,10 @@ class _IersModuleFinder(MetaPathFinder):
     def find_spec(
         self, fullname: str, path: Sequence[str] | None = None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """Return a spec with the offline loader for the IERS module, and None for other modules."""
+        """Return a spec of the IERS module that disables its downloads, and None for other modules."""
         del target
         spec = PathFinder.find_spec(fullname, path) if fullname == IERS_MODULE else None
-        if spec is not None and spec.loader is not None:
-            spec.loader = _OfflineIersLoader(spec.loader)
-        return spec
+        return None if spec is None else call_after_import(spec, _disable_downloads)
 
 
 def _disable_downloads(iers_module: ModuleType) -> None:

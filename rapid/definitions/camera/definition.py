@@ -15,7 +15,16 @@ from pydantic import Field, field_validator, model_validator
 
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.headers import HeaderKeys
-from rapid.definitions.camera.models import AimPoint, Amp, Box, Camera, Detector, DetectorPurpose, KnownFault
+from rapid.definitions.camera.models import (
+    AimPoint,
+    Amp,
+    Box,
+    Camera,
+    Detector,
+    DetectorPurpose,
+    KnownFault,
+    describe_segment,
+)
 from rapid.definitions.camera.readout import Optics, Readout
 from rapid.definitions.camera.rig import Rig
 from rapid.definitions.camera.sections import AmpSections, derive_shape_from_sections
@@ -147,19 +156,8 @@ class CcdType(FiniteFrozenModel):
     def make_amps(self, electronics: dict[str, Electronics]) -> tuple[Amp, ...]:
         """Return the amps of a CCD of this type, with individual electronics where they are given."""
         shape = self.amp
-        raw_width = shape.serial_prescan + shape.data_width + shape.serial_overscan
-        raw_height = shape.data_height + shape.parallel_overscan
         data = Box(x0=shape.serial_prescan, y0=0, width=shape.data_width, height=shape.data_height)
-        serial_overscan = (
-            Box(x0=data.x1, y0=0, width=shape.serial_overscan, height=shape.data_height)
-            if shape.serial_overscan
-            else None
-        )
-        parallel_overscan = (
-            Box(x0=data.x0, y0=data.y1, width=shape.data_width, height=shape.parallel_overscan)
-            if shape.parallel_overscan
-            else None
-        )
+        segment = describe_segment(data, data.x1 + shape.serial_overscan, data.y1 + shape.parallel_overscan)
         amps: list[Amp] = []
         for row in self.rows:
             for index, name in enumerate(row.amps):
@@ -170,11 +168,7 @@ class CcdType(FiniteFrozenModel):
                         name=name,
                         hdu=self.sections[name].image if self.sections else len(amps) + 1,
                         sections=self.sections.get(name),
-                        raw_width=raw_width,
-                        raw_height=raw_height,
-                        data=data,
-                        serial_overscan=serial_overscan,
-                        parallel_overscan=parallel_overscan,
+                        **segment,
                         flip_x=row.flip_x[index] if isinstance(row.flip_x, tuple) else row.flip_x,
                         flip_y=row.flip_y[index] if isinstance(row.flip_y, tuple) else row.flip_y,
                         trimmed=_make_trimmed_box(column, row.row, shape),

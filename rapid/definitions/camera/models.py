@@ -14,7 +14,7 @@ right, y up, R22_S11 at the origin.
 from datetime import datetime, timedelta
 from enum import StrEnum
 from functools import cached_property
-from typing import Literal
+from typing import Any, Literal
 
 from pydantic import Field
 
@@ -92,6 +92,14 @@ class Amp(FrozenModel):
     def has_overscan(self) -> bool:
         """Whether its bias level can be measured in every exposure. Cameras with CMOS sensors have no overscan."""
         return self.serial_overscan is not None or self.parallel_overscan is not None
+
+
+def describe_segment(data: Box, width: int, height: int) -> dict[str, Any]:
+    """Return the fields of an `Amp` for a segment whose columns and rows after the imaging pixels are overscans."""
+    serial = Box(x0=data.x1, y0=data.y0, width=width - data.x1, height=data.height) if width > data.x1 else None
+    parallel = Box(x0=data.x0, y0=data.y1, width=data.width, height=height - data.y1) if height > data.y1 else None
+    overscans = {"serial_overscan": serial, "parallel_overscan": parallel}
+    return {"raw_width": width, "raw_height": height, "data": data, **overscans}
 
 
 class Detector(FrozenModel):

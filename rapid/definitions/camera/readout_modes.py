@@ -6,7 +6,7 @@ import threading
 
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.definition import CcdType, Electronics
-from rapid.definitions.camera.models import Amp, Box, Camera, Detector
+from rapid.definitions.camera.models import Amp, Box, Camera, Detector, describe_segment
 from rapid.definitions.camera.readout import Optics, Readout, remove_optics
 from rapid.definitions.camera.sections import AmpSections, Section, parse_section
 
@@ -133,29 +133,13 @@ def _data_box(amp: Amp, section: Section | None, size: tuple[int, int], binning_
 
 
 def _resize_amp(amp: Amp, data: Box, size: tuple[int, int]) -> Amp:
-    n_overscan_columns, n_overscan_rows = size[0] - data.x1, size[1] - data.y1
-    has_serial_overscan = (
-        amp.serial_overscan is not None and amp.sections is None and n_overscan_columns >= MIN_OVERSCAN_LINES
-    )
-    has_parallel_overscan = (
-        amp.parallel_overscan is not None and amp.sections is None and n_overscan_rows >= MIN_OVERSCAN_LINES
-    )
+    segment = describe_segment(data, *size)
+    for overscan, n_lines in (("serial_overscan", size[0] - data.x1), ("parallel_overscan", size[1] - data.y1)):
+        if getattr(amp, overscan) is None or amp.sections is not None or n_lines < MIN_OVERSCAN_LINES:
+            segment[overscan] = None
     column, row = amp.trimmed.x0 // amp.data.width, amp.trimmed.y0 // amp.data.height
-    return amp.model_copy(
-        update={
-            "sections": None,
-            "raw_width": size[0],
-            "raw_height": size[1],
-            "data": data,
-            "serial_overscan": Box(x0=data.x1, y0=data.y0, width=n_overscan_columns, height=data.height)
-            if has_serial_overscan
-            else None,
-            "parallel_overscan": Box(x0=data.x0, y0=data.y1, width=data.width, height=n_overscan_rows)
-            if has_parallel_overscan
-            else None,
-            "trimmed": Box(x0=column * data.width, y0=row * data.height, width=data.width, height=data.height),
-        }
-    )
+    trimmed = Box(x0=column * data.width, y0=row * data.height, width=data.width, height=data.height)
+    return amp.model_copy(update=segment | {"sections": None, "trimmed": trimmed})
 
 
 def _scale_sections(sections: AmpSections, binning_ratio: float) -> AmpSections:

@@ -115,9 +115,9 @@ def derive_shape_from_sections(sections: dict[str, AmpSections]) -> dict[str, An
             raise ValueError(
                 f"{name}: overscan_rows {amp.overscan_rows} does not cover the same columns as data {amp.data}"
             )
-        if _size(ccd_sections[name]) != _size(data):
+        if section_size(ccd_sections[name]) != section_size(data):
             raise ValueError(f"{name}: place {amp.place} does not have the same size as data {amp.data}")
-    sizes = {_size(section) for section in ccd_sections.values()}
+    sizes = {section_size(section) for section in ccd_sections.values()}
     corners = {name: (min(section[:2]), min(section[2:])) for name, section in ccd_sections.items()}
     name_by_corner = {corner: name for name, corner in corners.items()}
     left_edges, bottom_edges = (sorted({corner[axis] for corner in corners.values()}) for axis in (0, 1))
@@ -134,8 +134,8 @@ def derive_shape_from_sections(sections: dict[str, AmpSections]) -> dict[str, An
             "data_width": width,
             "data_height": height,
             "serial_prescan": 0,
-            "serial_overscan": min(_size(amp.overscan_section)[0] for amp in sections.values()),
-            "parallel_overscan": min(_size(amp.overscan_rows_section)[1] for amp in sections.values()),
+            "serial_overscan": min(section_size(amp.overscan_section)[0] for amp in sections.values()),
+            "parallel_overscan": min(section_size(amp.overscan_rows_section)[1] for amp in sections.values()),
         },
         "rows": [
             {
@@ -150,6 +150,7 @@ def derive_shape_from_sections(sections: dict[str, AmpSections]) -> dict[str, An
     }
 
 
-def _size(section: Section | None) -> tuple[int, int]:
+def section_size(section: Section | None) -> tuple[int, int]:
+    """Return the width and the height of a section [px]; zeros for None."""
     """Return the numbers of columns and rows of a section; zeros for None."""
     return (abs(section[1] - section[0]) + 1, abs(section[3] - section[2]) + 1) if section else (0, 0)

@@ -172,9 +172,7 @@ def _load_camera_file(path: Path) -> "Camera":
     try:
         return _read_definition(path).to_camera()
     except ValidationError as error:
-        from rapid.definitions.camera.definition import CameraDefinition
-
-        field, reason = describe_file_error(error, path, CameraDefinition)
+        field, reason = describe_file_error(error, path, definition.CameraDefinition)
         raise ConfigurationError(f"{path.name}: {field or 'camera'}", reason, file=str(path)) from error
     except ValueError as error:
         raise ConfigurationError(f"{path.name}: only, scale_down", str(error), file=str(path)) from error

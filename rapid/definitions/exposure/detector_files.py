@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from rapid.definitions.camera.models import Camera, Detector
-from rapid.definitions.exposure.fits_header import BLOCK_BYTES, FitsStructure, Hdu, scan
+from rapid.definitions.exposure.fits_header import FitsStructure, Hdu, scan
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.naming import RAW_ENDING, split_stand_in_uri
 from rapid.errors import CorruptRawError
@@ -183,10 +183,6 @@ def extract_hdus(data: Any, hdus: Sequence[int]) -> bytes:
 
 def _iter_hdu_bytes(structure: FitsStructure, indices: Sequence[int]) -> Iterator[bytes]:
     for index in indices:
-        start = _end_offset(structure.hdus[index - 1]) if index else 0
-        hdu_bytes = bytes(structure.data[start : _end_offset(structure.hdus[index])])
-        yield hdu_bytes.ljust(-(-len(hdu_bytes) // BLOCK_BYTES) * BLOCK_BYTES, b"\0")
-
-
-def _end_offset(hdu: Hdu) -> int:
-    return hdu.data_offset + -(-hdu.data_length // BLOCK_BYTES) * BLOCK_BYTES
+        start = structure.hdus[index - 1].end_offset if index else 0
+        end = structure.hdus[index].end_offset
+        yield bytes(structure.data[start:end]).ljust(end - start, b"\0")

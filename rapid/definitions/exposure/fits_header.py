@@ -108,6 +108,11 @@ class Hdu:
         )  # the pixel decoders reject non-integer lengths
 
     @property
+    def end_offset(self) -> int:
+        """Offset of the first byte after its data and their padding, where the next HDU begins."""
+        return self.data_offset + self.data_length + -self.data_length % BLOCK_BYTES
+
+    @property
     def n_planes(self) -> int:
         """Number of planes of an image: more than one for colour images and time series."""
         return prod(self.axis_lengths[2:])
@@ -358,5 +363,5 @@ def scan(data: Any) -> FitsStructure:
                 got_bytes=file_size,
             )
         hdus.append(hdu)
-        offset = -(-end // BLOCK_BYTES) * BLOCK_BYTES
+        offset = hdu.end_offset
     return FitsStructure(data, tuple(hdus))

@@ -119,12 +119,11 @@ def load_format(name: str) -> RawFormat:
     """
     if name == FITS:
         return FitsFormat()
-    instance = load_entry(FORMATS, name)()
+    instance: RawFormat = load_entry(FORMATS, name)()
     missing = [attribute for attribute in ("reads_whole", "parse_name", "read") if not hasattr(instance, attribute)]
     if missing:
         raise ConfigurationError(f"format {name}", f"{type(instance).__name__} lacks {', '.join(missing)}")
-    result: RawFormat = instance
-    return result
+    return instance
 
 
 def format_names() -> tuple[str, ...]:

@@ -7,6 +7,7 @@ Values that a header does not give are `None`, never 0 or NaN.
 from collections.abc import Mapping
 from datetime import datetime
 from enum import StrEnum
+from itertools import dropwhile
 from typing import Any
 
 from pydantic import Field
@@ -70,26 +71,6 @@ class RawWcs(FiniteFrozenModel):
 
 
 _DETECTOR_FIELDS = {"detector", "detector_name", "is_guider", "detector_serial"}
-_OPTIONAL_FIELDS = {
-    "header_conflicts",
-    "is_deliberately_defocused",
-    "is_moving_target",
-    "annotation",
-    "vignetting",
-    "max_vignetting",
-    "readout_mode",
-    "pixel_scale_arcsec",
-    "sensor_temperature_c",
-    "dark_temperature_c",
-    "row_order",
-    "rotator_position_deg",
-    "is_master",
-    "n_stacked",
-    "assumption",
-    "telescope",
-    "optics",
-}
-"""Fields of `ExposureInfo` that are stored only if they differ from their default. Earlier releases do not know them."""
 
 
 class ExposureInfo(FrozenModel):
@@ -143,6 +124,7 @@ class ExposureInfo(FrozenModel):
     humidity_percent: float | None = None
     detector_serial: str | None = None
     simulated: bool = False
+    # This field and all later ones are in `_OPTIONAL_FIELDS`.
     header_conflicts: dict[str, str] = Field(
         default_factory=dict, description="A message for each contradiction in the header, by a stable code."
     )
@@ -182,3 +164,7 @@ class ExposureInfo(FrozenModel):
         """Return the exposure's metadata as it is stored with results (``info``): JSON, without the detector's fields."""
         required_fields = self.model_dump(mode="json", exclude=_DETECTOR_FIELDS | _OPTIONAL_FIELDS)
         return required_fields | self.model_dump(mode="json", include=_OPTIONAL_FIELDS, exclude_defaults=True)
+
+
+_OPTIONAL_FIELDS = set(dropwhile(lambda name: name != "header_conflicts", ExposureInfo.model_fields))
+"""Fields of `ExposureInfo` that are stored only if they differ from their default. Earlier releases do not know them."""

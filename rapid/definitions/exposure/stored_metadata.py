@@ -7,10 +7,10 @@ written back as it was read. A value that is missing or has another type reads a
 import math
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
-from datetime import datetime
 from typing import Any, Generic, TypeVar
 
 from rapid.definitions.camera.readout import Optics
+from rapid.definitions.exposure.times import as_datetime
 
 T = TypeVar("T")
 
@@ -29,15 +29,6 @@ def _as_float(value: object) -> float | None:
         if isinstance(value, int | float) and not isinstance(value, bool) and math.isfinite(value)
         else None
     )
-
-
-def _as_datetime(value: object) -> datetime | None:
-    if not isinstance(value, str):
-        return value if isinstance(value, datetime) else None
-    try:
-        return datetime.fromisoformat(value)
-    except ValueError:
-        return None
 
 
 def _as_optics(value: object) -> Optics | None:
@@ -100,8 +91,8 @@ class StoredMetadata:
     group_index = _LazyField(_as_integer)
     group_size = _LazyField(_as_integer)
     n_stacked = _LazyField(_as_integer)
-    begin = _LazyField(_as_datetime)
-    end = _LazyField(_as_datetime)
+    begin = _LazyField(as_datetime)
+    end = _LazyField(as_datetime)
     exposure_time_s = _LazyField(_as_float)
     dark_time_s = _LazyField(_as_float)
     physical_filter = _LazyField(_as_text)

@@ -50,6 +50,16 @@ def as_utc(moment: datetime) -> datetime:
     return moment if moment.tzinfo is not None else moment.replace(tzinfo=UTC)
 
 
+def as_datetime(value: object) -> datetime | None:
+    """Return a `datetime` or a text in ISO 8601 as a `datetime`; None for anything else."""
+    if not isinstance(value, str):
+        return value if isinstance(value, datetime) else None
+    try:
+        return datetime.fromisoformat(value)
+    except ValueError:
+        return None
+
+
 def tai_to_utc(value: object) -> datetime | None:
     """Return a header's time (TAI) as UTC; None if it is not a time. The zone of a `datetime` is ignored.
 
@@ -58,15 +68,9 @@ def tai_to_utc(value: object) -> datetime | None:
     >>> tai_to_utc("2026-11-21T02:00:37").isoformat(), tai_to_utc("tomorrow")
     ('2026-11-21T02:00:00+00:00', None)
     """
-    if isinstance(value, str):
-        try:
-            value = datetime.fromisoformat(value)
-        except ValueError:
-            return None
-    if not isinstance(value, datetime):
-        return None
+    tai = as_datetime(value)
     try:
-        return value.replace(tzinfo=UTC) - timedelta(seconds=leap_seconds(value))
+        return None if tai is None else tai.replace(tzinfo=UTC) - timedelta(seconds=leap_seconds(tai))
     except OverflowError:  # a clock that was not set
         return None
 

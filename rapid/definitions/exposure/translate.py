@@ -254,11 +254,7 @@ class Translator:
             elevation_deg = checked_airmass.altitude_deg
         return ExposureInfo(
             camera=camera.name,
-            exposure_id=identity.exposure_id,
-            obs_id=identity.obs_id,
-            controller=identity.controller,
-            day_obs=identity.day_obs,
-            seq_num=identity.seq_num,
+            **vars(identity),
             detector=detector.id,
             detector_name=detector.name,
             is_guider=values.has("N_STAMPS") or (name is not None and name.is_guider),

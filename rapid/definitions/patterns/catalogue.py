@@ -289,6 +289,11 @@ def find_built_in(name: str) -> BuiltIn | None:
     return _by_normalised_name().get(normalise_name(name))
 
 
+def get_built_in(name: str) -> BuiltIn:
+    """Return the built-in pattern of a name that the lexer has recognised."""
+    return _by_normalised_name()[normalise_name(name)]
+
+
 def list_name_words() -> list[list[str]]:
     """Return every name and alias of the built-in patterns, split into words: ``["ultra", "minimal"]``."""
     return [re.split(r"[-_]", name) for built_in in BUILT_INS for name in (built_in.name, *built_in.aliases)]

@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from math import lcm
 
 from rapid.base.text.known_names import find_closest
-from rapid.definitions.patterns.catalogue import BUILT_INS, ArgumentError, find_built_in
+from rapid.definitions.patterns.catalogue import BUILT_INS, ArgumentError, get_built_in
 from rapid.definitions.patterns.errors import PatternError
 from rapid.definitions.patterns.layout import FocalPlaneLayout
 from rapid.definitions.patterns.parser import parse
@@ -150,9 +150,7 @@ class PatternEvaluator:
         return self._saved_cycles[name]
 
     def _evaluate_call(self, node: BuiltInCall, text: str) -> Cycle:
-        built_in = find_built_in(node.name)
-        if built_in is None:
-            raise AssertionError(f"the parser made a call of {node.name!r}, which is not a pattern")
+        built_in = get_built_in(node.name)
         try:
             if node not in self._built_in_cycles:  # a long expression may name the same one hundreds of times
                 self._built_in_cycles[node] = built_in.make(self._layout, node.arguments)

@@ -4,13 +4,15 @@ Patterns (named CCD selections) are defined by grid cells instead of detector li
 are computed from the camera's definition. Rows are counted from the bottom of the focal plane, and columns from its left.
 """
 
+import threading
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property, lru_cache
+from functools import cached_property
 from itertools import pairwise
 from math import floor
 from statistics import median
 
+from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 
 PITCH_TOLERANCE = 0.05
@@ -220,14 +222,8 @@ def _detector_grid(detectors: Sequence[Detector]) -> Grid:
 
 
 def _raft_grid(rafts: Mapping[str, Sequence[Detector]]) -> Grid:
-    x_extents = {
-        raft: _extent((d.x_mm, d.focal_plane_size_mm[0]) for d in raft_detectors)
-        for raft, raft_detectors in rafts.items()
-    }
-    y_extents = {
-        raft: _extent((d.y_mm, d.focal_plane_size_mm[1]) for d in raft_detectors)
-        for raft, raft_detectors in rafts.items()
-    }
+    x_extents = {raft: _extent(detectors, axis=0) for raft, detectors in rafts.items()}
+    y_extents = {raft: _extent(detectors, axis=1) for raft, detectors in rafts.items()}
     return make_grid(
         {raft: (sum(x_extents[raft]) / 2, sum(y_extents[raft]) / 2) for raft in rafts},
         width_mm=median(end - begin for begin, end in x_extents.values()),
@@ -235,8 +231,9 @@ def _raft_grid(rafts: Mapping[str, Sequence[Detector]]) -> Grid:
     )
 
 
-def _extent(intervals: Iterable[tuple[float, float]]) -> tuple[float, float]:
-    """Return the ends of a row of detectors, from the middle and size of each."""
+def _extent(detectors: Sequence[Detector], *, axis: int) -> tuple[float, float]:
+    """Return the ends of a group of detectors along x (axis 0) or y (axis 1), from the middle and size of each."""
+    intervals = (((d.x_mm, d.y_mm)[axis], d.focal_plane_size_mm[axis]) for d in detectors)
     edges = [(middle - size / 2, middle + size / 2) for middle, size in intervals]
     return min(begin for begin, _ in edges), max(end for _, end in edges)
 
@@ -248,22 +245,7 @@ def _group_by_name(pairs: Iterable[tuple[str, int]]) -> dict[str, frozenset[int]
     return {name: frozenset(ids) for name, ids in groups.items()}
 
 
-class _CameraKey:
-    """A dictionary key that compares a camera by identity, because its model is not hashable."""
-
-    def __init__(self, camera: Camera) -> None:
-        self.camera = camera
-
-    def __eq__(self, other: object) -> bool:
-        return isinstance(other, _CameraKey) and other.camera is self.camera
-
-    def __hash__(self) -> int:
-        return id(self.camera)
-
-
-@lru_cache(maxsize=16)
-def _make_layout(key: _CameraKey) -> FocalPlaneLayout:
-    camera = key.camera
+def _make_layout(camera: Camera) -> FocalPlaneLayout:
     detectors = camera.detectors
     science = [d for d in detectors if d.purpose is DetectorPurpose.SCIENCE] or list(detectors)
     rafts: dict[str, list[Detector]] = {}
@@ -282,6 +264,12 @@ def _make_layout(key: _CameraKey) -> FocalPlaneLayout:
     )
 
 
+_layouts: LruCache[int, FocalPlaneLayout] = LruCache(16)
+"""Layouts by the identity of their camera, whose model is not hashable. A layout keeps its camera alive."""
+_lock = threading.Lock()
+
+
 def get_layout(camera: Camera) -> FocalPlaneLayout:
     """Return the layout of a camera; the last few are cached."""
-    return _make_layout(_CameraKey(camera))
+    with _lock:
+        return _layouts.fetch(id(camera), lambda: _make_layout(camera))

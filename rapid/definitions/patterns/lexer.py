@@ -9,7 +9,7 @@ import unicodedata
 from dataclasses import dataclass
 from enum import Enum
 
-from rapid.definitions.patterns.catalogue import find_built_in, list_name_words, normalise_name
+from rapid.definitions.patterns.catalogue import find_built_in, get_built_in, list_name_words, normalise_name
 from rapid.definitions.patterns.errors import PatternError
 
 MAX_LENGTH = 4096
@@ -123,10 +123,7 @@ def _canonical_built_in_name(phrase: str, text: str, column: int) -> str:
                 text,
                 column + dash,
             )
-    built_in = find_built_in(phrase)
-    if built_in is None:
-        raise AssertionError(f"{phrase!r} was matched as a name but is not a valid one")
-    return built_in.name
+    return get_built_in(phrase).name
 
 
 def _check_digits(number: str, text: str, column: int) -> None:

@@ -18,7 +18,7 @@ import re
 from functools import lru_cache
 from typing import NoReturn
 
-from rapid.definitions.patterns.catalogue import BuiltIn, Parameter, find_built_in
+from rapid.definitions.patterns.catalogue import BuiltIn, get_built_in
 from rapid.definitions.patterns.errors import PatternError
 from rapid.definitions.patterns.lexer import Token, TokenKind, tokenize
 from rapid.definitions.patterns.tree import (
@@ -37,7 +37,14 @@ MAX_DEPTH = 20
 
 _OPERATORS_BY_PRECEDENCE = (Operator.UNION, Operator.EXCLUSIVE, Operator.INTERSECTION, Operator.DIFFERENCE)
 _PHASE_ARGUMENT = re.compile(r"phase([0-9]+)", re.IGNORECASE | re.ASCII)
-_OPERAND_TOKEN_KINDS = {TokenKind.NUMBER, TokenKind.DECIMAL, TokenKind.RANGE, TokenKind.BUILT_IN, TokenKind.WORD}
+_ARGUMENT_TOKEN_KINDS = {TokenKind.NUMBER, TokenKind.DECIMAL, TokenKind.BUILT_IN, TokenKind.WORD}
+_OPERAND_TOKEN_KINDS = _ARGUMENT_TOKEN_KINDS | {TokenKind.RANGE}
+_PARAMETER_KINDS = {
+    "whole": ("a whole number", {TokenKind.NUMBER}),
+    "number": ("a number", {TokenKind.NUMBER, TokenKind.DECIMAL}),
+    "name": ("a name", {TokenKind.WORD, TokenKind.BUILT_IN, TokenKind.NUMBER}),
+}
+"""For each kind of parameter, its description in messages and the kinds of token that it accepts."""
 
 
 @lru_cache(maxsize=512)
@@ -207,9 +214,7 @@ class _Parser:
         return DetectorRange(first, last, column)
 
     def _parse_built_in(self, token: Token) -> Node:
-        built_in = find_built_in(token.text)
-        if built_in is None:
-            raise AssertionError(f"the lexer found {token.text!r}, which is not a pattern")
+        built_in = get_built_in(token.text)
         arguments: list[Token] = []
         if self._is_at_symbol("("):
             opening_bracket = self._consume_token()
@@ -218,17 +223,12 @@ class _Parser:
                     self._expect(")", opening_bracket)
                 if arguments:
                     self._consume_token()
-                if self._lookahead.kind not in {
-                    TokenKind.NUMBER,
-                    TokenKind.DECIMAL,
-                    TokenKind.WORD,
-                    TokenKind.BUILT_IN,
-                }:
+                if self._lookahead.kind not in _ARGUMENT_TOKEN_KINDS:
                     self._fail(f"expected an argument of {built_in.name}{self._describe_lookahead()}")
                 arguments.append(self._consume_token())
             self._consume_token()
             if not arguments:
-                self._fail(f"{built_in.name} has empty parentheses: {_usage(built_in)}", opening_bracket.column)
+                self._fail(f"{built_in.name} has empty parentheses: write {built_in.usage}", opening_bracket.column)
             if len(arguments) == 1 and (phase := _PHASE_ARGUMENT.fullmatch(arguments[0].text)):
                 # The notation of the Rubin Observatory's own software: ccd_checkerboard(phase1).
                 if len(phase[1]) > 9:
@@ -239,31 +239,17 @@ class _Parser:
 
     def _check_arguments(self, built_in: BuiltIn, arguments: list[Token], token: Token) -> None:
         if not arguments and built_in.needs_arguments:
-            self._fail(f"{built_in.name} needs a name: {_usage(built_in)}", token.column)
+            self._fail(f"{built_in.name} needs a name: write {built_in.usage}", token.column)
         if len(arguments) > len(built_in.parameters) and not (built_in.many and built_in.parameters):
             extra = arguments[len(built_in.parameters)]
             allowed = f"at most {len(built_in.parameters)}" if built_in.parameters else "none"
-            self._fail(f"{built_in.name} takes no such argument ({allowed}): {_usage(built_in)}", extra.column)
+            self._fail(f"{built_in.name} takes no such argument ({allowed}): write {built_in.usage}", extra.column)
         for index, argument in enumerate(arguments):
             parameter = built_in.parameters[min(index, len(built_in.parameters) - 1)]
-            if not _accepts_token_kind(parameter, argument.kind):
-                expected = {"whole": "a whole number", "number": "a number", "name": "a name"}[parameter.kind]
+            expected, accepted_kinds = _PARAMETER_KINDS[parameter.kind]
+            if argument.kind not in accepted_kinds:
                 shown = _truncate(argument.text)
                 self._fail(f"{parameter.name} of {built_in.name} must be {expected}, not {shown}", argument.column)
-
-
-def _accepts_token_kind(parameter: Parameter, kind: TokenKind) -> bool:
-    match parameter.kind:
-        case "whole":
-            return kind is TokenKind.NUMBER
-        case "number":
-            return kind in {TokenKind.NUMBER, TokenKind.DECIMAL}
-        case _:
-            return kind in {TokenKind.WORD, TokenKind.BUILT_IN, TokenKind.NUMBER}
-
-
-def _usage(built_in: BuiltIn) -> str:
-    return f"write {built_in.usage}"
 
 
 def _truncate(text: str) -> str:

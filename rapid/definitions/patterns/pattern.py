@@ -14,7 +14,6 @@ from rapid.definitions.patterns.shapes import Cycle
 from rapid.definitions.patterns.tree import Complement, FixedPhase, NameNode, Node, SetOperation
 
 SAVED_PATTERN_NAME = re.compile(r"[a-z][a-z0-9_]{0,63}", re.ASCII)
-_NO_SAVED_PATTERNS: Mapping[str, str] = {}
 
 
 @dataclass(frozen=True)
@@ -91,9 +90,7 @@ class Pattern:
         PatternError
             Raised as by `phases`.
         """
-        return PatternEvaluator(get_layout(camera), _NO_SAVED_PATTERNS if named is None else named).cycle(
-            self.part, self.text
-        )
+        return PatternEvaluator(get_layout(camera), named or {}).cycle(self.part, self.text)
 
     @property
     def words(self) -> frozenset[str]:

@@ -102,15 +102,12 @@ class SetOperation:
     def __str__(self) -> str:
         separator = "," if self.operator is Operator.LISTING else f" {self.operator.value} "
         min_precedence = _PRECEDENCE[self.operator] + 0.25
-        match self.operands:
-            case [DetectorRange(is_single=True) as low, DetectorRange(is_single=True), *_] if (
-                self.operator is Operator.DIFFERENCE
-            ):
+        texts = [_parenthesise(operand, min_precedence) for operand in self.operands]
+        match self.operator, self.operands:
+            case Operator.DIFFERENCE, [DetectorRange(is_single=True), DetectorRange(is_single=True), *_]:
                 # Without parentheses the first two would look like a range.
-                return separator.join(
-                    [f"({low})", *(_parenthesise(operand, min_precedence) for operand in self.operands[1:])]
-                )
-        return separator.join(_parenthesise(operand, min_precedence) for operand in self.operands)
+                texts[0] = f"({texts[0]})"
+        return separator.join(texts)
 
 
 Node: TypeAlias = DetectorRange | NameNode | BuiltInCall | FixedPhase | Complement | SetOperation

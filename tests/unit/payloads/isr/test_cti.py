@@ -5,6 +5,7 @@ import pytest
 
 from payloads.isr.cti import correct_serial_cti, cti_parameters
 from payloads.isr.inputs import make_amp_layout
+from rapid.definitions.camera.models import Box
 from rapid.errors import PayloadError
 from tests.unit.payloads.raw.amp_raws import detector
 
@@ -45,9 +46,11 @@ def test_a_simulated_serial_transfer_is_inverted(cti, flip_x):
     assert np.abs(seen - rows).max() > 60 * cti * 90_000
     image = (seen[:, ::-1] if flip_x else seen).astype(np.float32)
     correct_serial_cti(
-        image, make_amp_placement(flip_x=flip_x), width=200, height=3, n_prescan=10,
-        parameters=cti_parameters({"C00": {"cti": cti}}, ["C00"]),
-    )  # fmt: skip
+        image,
+        make_amp_placement(flip_x=flip_x),
+        Box(x0=10, y0=0, width=200, height=3),
+        cti_parameters({"C00": {"cti": cti}}, ["C00"]),
+    )
     back = image[:, ::-1] if flip_x else image
     # The residual comes from charge that is deferred twice, (n cti)^2, and from rounding.
     np.testing.assert_allclose(back, rows, atol=0.02 + 90_000 * (210 * cti) ** 2)
@@ -62,9 +65,11 @@ def test_the_amplifier_offset_is_removed():
     assert (seen - rows).max() == pytest.approx(30, abs=0.1)
     image = seen.astype(np.float32)
     correct_serial_cti(
-        image, make_amp_placement(flip_x=False), width=300, height=4, n_prescan=3,
-        parameters=cti_parameters({"C00": numbers}, ["C00"]),
-    )  # fmt: skip
+        image,
+        make_amp_placement(flip_x=False),
+        Box(x0=3, y0=0, width=300, height=4),
+        cti_parameters({"C00": numbers}, ["C00"]),
+    )
     np.testing.assert_allclose(image, rows, rtol=1e-6, atol=0.02)
 
 
@@ -77,9 +82,11 @@ def test_the_overscan_trail_equals_the_missing_charge():
     assert deferred == pytest.approx(50_000 * 100 * cti, rel=1e-2)  # EPER: the last pixel's transfers
     image = seen[None].astype(np.float32)
     correct_serial_cti(
-        image, make_amp_placement(flip_x=False), width=100, height=1, n_prescan=0,
-        parameters=cti_parameters({"C00": {"cti": cti}}, ["C00"]),
-    )  # fmt: skip
+        image,
+        make_amp_placement(flip_x=False),
+        Box(x0=0, y0=0, width=100, height=1),
+        cti_parameters({"C00": {"cti": cti}}, ["C00"]),
+    )
     assert image.sum(dtype=float) == pytest.approx(register_total, rel=1e-6)
 
 
@@ -96,10 +103,7 @@ def test_every_amp_is_read_towards_its_own_amplifier():
         out = np.stack([simulate_serial_transfer(row, table.get(name, {}).get("cti", 0.0), box.x0) for row in rows])
         seen[region] = out[:, ::-1] if flip_x else out
     image = seen.astype(np.float32)
-    correct_serial_cti(
-        image, layout.placements, width=box.width, height=box.height, n_prescan=box.x0,
-        parameters=cti_parameters(table, layout.names),
-    )  # fmt: skip
+    correct_serial_cti(image, layout.placements, box, cti_parameters(table, layout.names))
     np.testing.assert_allclose(image, truth, atol=0.01)
     assert np.abs(seen - truth).max() > 1.0
 

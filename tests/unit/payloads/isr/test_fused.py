@@ -7,10 +7,11 @@ import numpy as np
 import pytest
 
 from payloads.aligned import CACHE_LINE
+from payloads.array_pool import ArrayPool
 from payloads.isr.fused import PlanePool, calibrate_stack, run_kernels
 from payloads.isr.inputs import make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
-from payloads.isr.readout import SegmentBuffer, read_float_segments, read_segments, read_stack
+from payloads.isr.readout import read_float_segments, read_segments, read_stack
 from payloads.isr.steps import run_steps
 from payloads.plugin import CalibPlane
 from payloads.raw.segments import UndecodedSegments
@@ -31,7 +32,7 @@ def test_reading_from_the_file_matches_decoded_counts(detector_id, compressed):
     stack, inputs = make_faulty_counts(det, rng), make_inputs_with_all_corrections(det, rng)
     undecoded = UndecodedSegments(scan(raw_bytes(det, stack, compressed=compressed)), det)
     planes, readout = PlanePool().acquire(inputs.layout, *undecoded.shape)
-    assert read_segments(undecoded, inputs.layout, readout, SegmentBuffer())
+    assert read_segments(undecoded, inputs.layout, readout, ArrayPool())
     run_kernels(readout, inputs, planes)
     decoded = calibrate_stack(stack, inputs)
     for name in PLANES:
@@ -45,7 +46,7 @@ def test_short_integers_are_read_with_their_sign_and_offset(dtype):
     shape = len(det.amps), det.amps[0].raw_height, det.amps[0].raw_width
     stack = np.random.default_rng(2).integers(limits.min, limits.max, shape, dtype, endpoint=True)
     (_, readout), (_, expected) = (PlanePool().acquire(layout, *shape[1:]) for _ in range(2))
-    assert read_segments(UndecodedSegments(scan(raw_bytes(det, stack)), det), layout, readout, SegmentBuffer())
+    assert read_segments(UndecodedSegments(scan(raw_bytes(det, stack)), det), layout, readout, ArrayPool())
     read_stack(stack.astype(np.int32), layout, expected)
     np.testing.assert_array_equal(readout.counts, expected.counts)
     np.testing.assert_array_equal(readout.parallel, expected.parallel)
