@@ -23,7 +23,9 @@ from rapid.errors import RapidError, Retry
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import summarise
 from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_draw
+from rapid.gather.sweep import add_donut_pair, add_focus_sweep
 from rapid.gather.verdict import add_verdict
+from rapid.gather.wavefront import WavefrontStep
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
@@ -36,6 +38,11 @@ log = structlog.get_logger()
 
 SummaryStep = Callable[[ExposureSummary, ResultsStore, ProductsStore], None]
 """A function that adds data to a summary in place. The steps of plugins run after the mosaic is drawn."""
+
+MAX_LATER_NEIGHBOURS = 4
+"""Maximum number of later exposures of a sweep or a pair that are expected to be gathered together with an exposure."""
+MAX_NEARBY_SUMMARIES = 40
+"""Maximum number of summaries, of all pipelines, that are searched for them and for the earlier ones."""
 
 
 class SummaryMaker:
@@ -81,6 +88,7 @@ class SummaryMaker:
                 with self._drawing_lock:  # one at a time, because the images of a whole focal plane are large
                     add_mosaics(summary, detector_results, self._products, self._array_pool)
         self._add_field_metrics(summary, detector_results)
+        neighbours = self._list_neighbours(summary)
         for step in self._steps:
             self._run_step(step, summary)
         add_verdict(summary, self.recent_results, detector_results, requirements=self._requirements)
@@ -96,6 +104,13 @@ class SummaryMaker:
         # Store the database row first. The results store refuses it if another gather has taken over the lease, and the
         # exception then keeps this process from writing the JSON document too.
         self._results.put_summary(summary)
+        # Two exposures that are gathered at the same time do not find each other. Each looks again once it is stored, so
+        # at least one of them then finds the other.
+        if self._list_neighbours(summary) - neighbours:
+            for step in self._steps:
+                if step in (add_focus_sweep, add_donut_pair) or isinstance(step, WavefrontStep):
+                    self._run_step(step, summary)
+            self._results.put_summary(summary)
         key = summary_key(summary, kind="summary", extension="json")
         self._products.put(key, summary.model_dump_json().encode(), content_type="application/json")
         if summary.version > 1 or any(result.provenance.afterburner for result in detector_results):
@@ -108,6 +123,21 @@ class SummaryMaker:
         """Draw and store the mosaics that a summary did not wait for, and return their keys by kind."""
         with self._drawing_lock:
             return add_pending_mosaics(summary, self.recent_results, self._products, self._array_pool)
+
+    def _list_neighbours(self, summary: ExposureSummary) -> set[tuple[int, int]]:
+        """Return the exposure and version of the stored summaries that may belong to the same sweep or donut pair."""
+        if summary.image_type not in {ImageType.FOCUS.value, ImageType.CWFS.value}:
+            return set()
+        before = summary.exposure + MAX_LATER_NEIGHBOURS + 1
+        nearby = self._results.summaries(
+            summary.camera, day_obs=summary.day_obs, run=summary.run, before=before, limit=MAX_NEARBY_SUMMARIES
+        )
+        return {
+            (other.exposure, other.version)
+            for other in nearby
+            if (other.pipeline, other.image_type) == (summary.pipeline, summary.image_type)
+            and other.exposure != summary.exposure
+        }
 
     def _run_step(self, step: SummaryStep, summary: ExposureSummary) -> None:
         name = getattr(step, "__name__", type(step).__name__)

@@ -55,6 +55,8 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
     """Fit best focus if a summary belongs to a focus sweep with enough points, and store the points."""
     if summary.image_type != ImageType.FOCUS.value:
         return
+    if summary.metrics.get("focus_note"):  # from an attempt with fewer points
+        summary.metrics["focus_note"] = None
     sweep = find_group(summary, results)
     points = SweepPoints.from_summaries(sweep)
     metrics = points.metrics()

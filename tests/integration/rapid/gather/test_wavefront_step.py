@@ -3,6 +3,7 @@
 import json
 import os
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import numpy as np
 import pytest
@@ -12,17 +13,21 @@ from payloads.focus.exposures import find_focus_side
 from payloads.focus.joint import JointReport
 from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp
+from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import PayloadRetryError
 from rapid.gather.plot_messages import PlotTask
 from rapid.gather.plot_process import PlotMaker
+from rapid.gather.summary_maker import SummaryMaker
+from rapid.gather.sweep import add_donut_pair
 from rapid.gather.wavefront import WavefrontStep, choose_partner, corner_sites, find_later_partners, pair_sites
 from rapid.stores.products.store import open_products
-from rapid.stores.results.models import DetectorState, DetectorStatus
+from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result, make_summary
 from tests.support.waiting import TIMEOUT_S
 from tests.unit.payloads.focus.test_wavefront import render
+from tests.unit.rapid.gather.test_gather_steps import JOB
 
 LSSTCAM = load_camera("LSSTCam")
 TRUTH_UM = np.zeros(len(NOLL_INDICES))
@@ -186,6 +191,32 @@ def test_the_wavefront_of_a_pair_is_stored_with_the_later_exposure(night, order)
     assert second.metrics["wavefront_partner"] == first.exposure
     assert second.metrics["wavefront_z4_um"] == pytest.approx(0.2, abs=0.03)
     assert check_products(second, night).sites[0].name == "R22_S11"
+
+
+@pytest.mark.slow("a joint fit in a process of its own")
+def test_a_pair_whose_halves_are_gathered_at_the_same_time_gets_its_wavefront(night):
+    have_looked = threading.Barrier(2, timeout=TIMEOUT_S)
+    steps = (add_donut_pair, WavefrontStep(), lambda *_: have_looked.wait())
+
+    def gather(seq_num: int, z_mm: float) -> ExposureSummary:
+        night.add(seq_num, "R22_S11", render_stamp(camera_mm=z_mm, seed=seq_num), image_type="cwfs")
+        half = make_cwfs_summary(seq_num, z_mm)
+        job = JOB.model_copy(
+            update={
+                "batch": BatchKey(exposure_id=half.exposure, pipeline=half.pipeline),
+                "image_type": "cwfs",
+                "info": half.info,
+                "results": {94: {"n_wavefronts": 1, "donut_diameter_px": 130.0}},
+            }
+        )
+        maker = SummaryMaker(night.results, night.products, steps=steps, requirements=None, draws_mosaics=False)
+        return maker.make_summary(job)
+
+    with ThreadPoolExecutor() as gathers:
+        _, extra = gathers.map(gather, (1, 2), (-1.5, 1.5))
+    stored = night.results.same_summary(extra)
+    assert stored.metrics["wavefront_z4_um"] == pytest.approx(0.2, abs=0.03)
+    assert stored.metrics["focus_offset_um"] == pytest.approx(0.0, abs=1.0)
 
 
 def test_other_pipelines_and_unfinished_exposures_are_skipped(night):
