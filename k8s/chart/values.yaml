@@ -114,7 +114,7 @@ maxBacklogWorkers: 50
 scalingPolicies: []
 
 # -- Claims for storage. Those for raws and products exist only if the settings name /raws and /products.
-# To use existing storage instead, give its `claimName`, or the `server` and `path` of NFS.
+# To use existing storage instead, give the `server` and `path` of NFS, or a `claimName`, which takes precedence.
 volumes:
   calibs: {size: 50Gi, accessMode: ReadWriteOnce}
   raws: {size: 200Gi, accessMode: ReadWriteOnce}

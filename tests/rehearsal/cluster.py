@@ -60,7 +60,7 @@ class Cluster(Deployment):
             for share in self._shares
         ]
         values = {"image": WITH_BUTLER, "valkey": {"image": VALKEY}, "butler": {"mounts": mounts}}
-        values["volumes"] = {"calibs": {"server": None, "path": None, "claimName": "calibs"}}
+        values["volumes"] = {"calibs": {"claimName": "calibs"}}
         self._shares.append({"name": "calibs", "mountPath": "/calibs"})
         super().__init__(observatory, folder, values)
         observatory.name_repository("/repo/LSSTCam")

@@ -48,12 +48,12 @@ Its name has the value and the policy, because Kubernetes lets neither change in
 {{- regexFind `(^|[,\[ ])/raws([/,\] ]|$)` (toString .Values.settings.RAPID_RAWS) }}
 {{- end }}
 
-{{/* The source of a pod's volume: an NFS path, or a claim. */}}
+{{/* The source of a pod's volume: the claim that is named, else an NFS path, else our own claim. */}}
 {{- define "rapid.share" -}}
-{{- if .server -}}
+{{- if and .server (not .claimName) -}}
 nfs: {server: {{ quote .server }}, path: {{ quote .path }}}
 {{- else -}}
-persistentVolumeClaim: {claimName: {{ quote .claimName }}}
+persistentVolumeClaim: {claimName: {{ .claimName | default .ownClaim | quote }}}
 {{- end }}
 {{- end }}
 

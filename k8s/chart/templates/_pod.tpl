@@ -176,7 +176,7 @@ spec:
     {{- end }}
     {{- range $name, $isMounted := dict "raws" $hasRaws "products" $hasProducts "calibs" $hasCalibs }}
     {{- if $isMounted }}
-    {{- $share := merge (dict) (get $all.volumes $name) (dict "claimName" (print "rapid-" $name)) }}
+    {{- $share := merge (dict) (get $all.volumes $name) (dict "ownClaim" (print "rapid-" $name)) }}
     - {name: {{ $name }}, {{ include "rapid.share" $share }}}
     {{- end }}
     {{- end }}

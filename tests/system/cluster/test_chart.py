@@ -146,7 +146,6 @@ def test_the_list_of_secrets_has_the_format_of_phalanx():
         ("telemetry.usr=x", "usr"),
         ("priorities.backlog=5", "must not be above"),
         ("volumes.calibs.path=null", "path"),
-        ("volumes.calibs.claimName=calibs", "server"),
         ("tolerations[0].efect=NoSchedule", "efect"),
         ("duties={aos}", "active_optics"),
         ("settings.RAPID_SHADOW=true", "RAPID_SHADOW"),
@@ -305,7 +304,7 @@ def test_the_quota_of_the_summit_bounds_the_autoscaler_and_leaves_room_for_an_up
 def test_the_summit_needs_no_shared_storage_class_and_calibs_can_be_on_an_existing_claim():
     for objects, source in (
         (render_chart(*SUMMIT), {"nfs": {"server": "nfs-project.cp.lsst.org", "path": "/project/rapid/calibs"}}),
-        (render_chart("--set=volumes.calibs.claimName=ours"), {"persistentVolumeClaim": {"claimName": "ours"}}),
+        (render_chart(*SUMMIT, "--set=volumes.calibs.claimName=our"), {"persistentVolumeClaim": {"claimName": "our"}}),
     ):
         assert {"name": "calibs", **source} in dict(list_pods(objects))["rapid-worker-science"]["volumes"]
         assert not find(objects, "PersistentVolumeClaim", "rapid-calibs")
