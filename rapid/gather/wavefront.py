@@ -80,7 +80,7 @@ def _find_sites(
         return corner_sites(summary.camera, find_stamp_keys(results.results_of(summary)))
     if partner is None:
         return {}
-    own_stamps, partner_stamps = (find_stamp_keys(results.results_of(one)) for one in (summary, partner))
+    own_stamps, partner_stamps = (find_stamp_keys(results.results_of(half)) for half in (summary, partner))
     extra, intra = (
         (own_stamps, partner_stamps) if find_focus_side(summary) is FocusSide.EXTRA else (partner_stamps, own_stamps)
     )
