@@ -22,7 +22,9 @@ from payloads.quantiles import medians
 Cells = NDArray[np.float32]
 
 N_CANDIDATES, MIN_STARS, MAX_STARS = 40, 3, 9
-"""Number of brightest sources among which the stars are chosen, and the numbers of stars in a stack."""
+"""Number of brightest unsaturated sources among which the stars are chosen, and the numbers of stars in a stack."""
+MAX_CANDIDATES = 400
+"""Maximum number of sources that are examined, including the saturated ones."""
 MIN_RELATIVE_HEIGHT, BRIGHT_PEAK_SIGMA = 0.5, 100.0
 """A further star must reach this fraction of the third highest peak, or this multiple of the noise. Fainter ones would
 only add noise to a quartile."""
@@ -53,7 +55,13 @@ def _find_peaks(sky: SkyBackground, sources: Sources, mask: NDArray[np.int32] | 
     side = 2 * round(0.25 * fwhm_px / block_px) + 1
     heights: dict[complex, float] = {}
     # A cluster of hot pixels or a cosmic ray is narrower than the stars, and would cut their light out of the stack.
-    sources = sources.select(np.flatnonzero(sources.sigma_px > 0.3 * fwhm_px)[:N_CANDIDATES])
+    sources = sources.select(np.flatnonzero(sources.sigma_px > 0.3 * fwhm_px)[:MAX_CANDIDATES])
+    # In a deep exposure, the brightest sources are all saturated, and would leave too few stars for a clean stack.
+    is_usable = np.ones(len(sources), np.bool_)
+    if mask is not None:
+        centres = np.ravel_multi_index((sources.y.astype(np.intp), sources.x.astype(np.intp)), mask.shape, mode="clip")
+        is_usable = (mask.flat[centres] & (SAT | SUSPECT)) == 0
+    sources = sources.select(np.flatnonzero(np.cumsum(is_usable) <= N_CANDIDATES))
     for x, y, major_px in zip(sources.x.tolist(), sources.y.tolist(), sources.major_px.tolist(), strict=True):
         radius = math.ceil(min(major_px, 3.0 * NEAR_FWHM * fwhm_px) / block_px) + side // 2
         x0, y0 = max(int(x / block_px) - radius, 0), max(int(y / block_px) - radius, 0)

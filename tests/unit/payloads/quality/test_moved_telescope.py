@@ -3,6 +3,9 @@
 import numpy as np
 import pytest
 
+from payloads.mask import SAT
+from payloads.quality.measure import measure_quality
+from payloads.quality.star_stack import MAX_STARS, cut_out_stars
 from tests.unit.payloads.quality.test_morphology import (
     IMAGE_SIDE_PX,
     SCALE,
@@ -55,6 +58,15 @@ def test_the_light_beside_the_stars_is_measured_whatever_the_path(path_px, fract
     metrics = measure(make_star_field(smear(path_px), PEAKS))
     assert metrics["displaced_flux_fraction"] == pytest.approx(fraction, abs=0.1)
     assert metrics["displaced_flux_distance_arcsec"] == pytest.approx(distance_px * SCALE, rel=0.2)
+
+
+def test_many_saturated_stars_leave_a_full_stack_of_unsaturated_ones():
+    light = scatter_stars(moffat(FWHM_PX), [*np.full(60, 40_000.0), *np.full(20, 8000.0)])
+    image = (light + np.random.default_rng(1).normal(500.0, 20.0, light.shape)).astype(np.float32)
+    mask = np.where(image > 20_000.0, SAT, 0).astype(np.int32)
+    quality = measure_quality(image, mask, pixel_scale_arcsec=SCALE)
+    stars = cut_out_stars(image, mask, quality.sky, quality.sources, fwhm_px=FWHM_PX)
+    assert len(stars.positions) == MAX_STARS
 
 
 def test_images_that_almost_touch_are_displaced_light_although_they_leave_no_isolated_star():
