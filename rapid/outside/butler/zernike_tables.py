@@ -97,6 +97,13 @@ def _has_wavefront(table: QTable) -> bool:
     return bool(len(average) and len(names)) and all(np.isfinite(average[name][0]) for name in names)
 
 
+def _has_same_values(first: QTable, second: QTable) -> bool:
+    terms = [name for name in second.colnames if second[name].dtype.kind == "f"]
+    return first.colnames == second.colnames and all(
+        np.array_equal(np.asarray(first[name]), np.asarray(second[name]), equal_nan=True) for name in terms
+    )
+
+
 class ZernikeTables:
     """Writes ``zernikes`` tables to a chained collection. Use it from one thread only.
 
@@ -177,7 +184,13 @@ class ZernikeTables:
     def _put_tables(self, run: OutputRun, tables: Mapping[Any, QTable], *, keep_existing: bool) -> None:
         dataset_type = self._types[ZERNIKES_DATASET_TYPE]
         datasets = [Dataset(run.make_ref(dataset_type, data_id), table) for data_id, table in tables.items()]
-        run.write(datasets, keep_existing=keep_existing)
+        run.write(datasets, keep_existing=True)
+        if keep_existing:
+            return
+        # A table is missing while it is replaced, and MTAOS fails if it reads then. So it stays if it is only written
+        # again, as when its summary gets plots, or when a gather and the publisher both answer a request.
+        if changed := [new for new in datasets if not _has_same_values(self.butler.get(new.ref), new.value)]:
+            run.write(changed)
 
     def _put_neutral_stamps(self, measured: Collection[Any], missing: Collection[Any]) -> bool:
         """Give the missing corners stamps that leave MTAOS's check of the defocus as it is; return whether there are such.

@@ -9,7 +9,7 @@ from astropy.io import fits
 from lsst.daf.butler import Butler
 
 from payloads.focus.joint_documents import NOLL_INDICES, PARTNER_METRIC, JointReport, SiteWavefront
-from rapid.outside.butler.zernike_tables import make_placeholder_table
+from rapid.outside.butler.zernike_tables import ZernikeTables, make_placeholder_table
 from rapid.publish.active_optics import find_ended_corners
 from rapid.publish.delivery import Delivery
 from rapid.publish.messages import DeferredError
@@ -98,6 +98,22 @@ def test_tables_wait_for_their_visit_and_only_the_normal_processing_replaces_the
         assert read_um(repository)[191][0] == pytest.approx(expected_um)
     for changes in ({"run": "campaign"}, {"gathered_at": datetime.now(UTC) - timedelta(days=1)}):
         assert repository.destination.payload(repository.summary_with(make_report(), 7, **changes), []) is None
+
+
+def test_a_table_that_is_written_again_is_never_missing_in_between(repository, monkeypatch):
+    repository.define_visit(VISIT)
+    tables = ZernikeTables(repository.root, CHAIN)
+    monkeypatch.setattr(type(tables.butler), "pruneDatasets", lambda *_, **__: pytest.fail("a table was removed"))
+    with tables.butler:
+        late_gather_sees = tables.butler.query_datasets(
+            "zernikes", CHAIN, visit=VISIT, instrument="LSSTCam", explain=False
+        )
+        repository.destination.complete("LSSTCam", VISIT, [191, 195])
+        monkeypatch.setattr(tables.butler, "query_datasets", lambda *_, **__: late_gather_sees)
+        tables.complete("LSSTCam", VISIT, [191, 195], ())
+    for _ in range(2):
+        repository.send(repository.summary_with(make_report(0.2), 7))
+    assert read_um(repository)[191][0] == pytest.approx(0.2)
 
 
 def test_the_tables_of_a_pair_belong_to_its_extra_focal_exposure(repository):
