@@ -53,11 +53,11 @@ def draw_trend(folder: Path, target: Path) -> None:
     load_arrays(results.engine, "LSSTCam", channels, [metric], lambda _: values, date(2026, 7, 1))
     results.close()
     amp = ("--detector", channels.rows[0].detector_name, "--amp", "C00")
-    run_rapid("calib", "trend", metric.name, *amp, "--camera", "LSSTCam", "--data", folder, "--plot", target)
+    run_rapid("calib", "trend", metric.name, *amp, "--camera", "LSSTCam", "--data", folder, "--plot", target, "--force")
 
 
 def draw_plots(folder: Path, into: Path) -> None:
     """Draw all plots."""
-    run_rapid("patterns", "--camera", "LSSTCam", "--plot", into / "patterns.png")
+    run_rapid("patterns", "--camera", "LSSTCam", "--plot", into / "patterns.png", "--force")
     draw_widths(into / "widths.png")
     draw_trend(folder, into / "trend.png")
