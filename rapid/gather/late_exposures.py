@@ -1,8 +1,7 @@
 """Update later exposures when an earlier one is summarised after them.
 
 Workers take the newest exposure first. After a start or an outage, an exposure therefore gets its verdict before the
-earlier exposures from which its baselines (usual values) are computed. Likewise, the last exposure of a focus sweep is
-fitted before the other points of the sweep exist.
+earlier exposures from which its baselines (usual values) are computed.
 """
 
 import asyncio
@@ -16,7 +15,6 @@ import structlog
 
 from rapid.definitions.exposure.models import ImageType
 from rapid.gather.additions import add_to_published
-from rapid.gather.sweep import add_focus_sweep
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.products.summary_document import put_summary
 from rapid.stores.results.features import FeatureStore
@@ -27,7 +25,7 @@ from rapid.stores.results.verdicts import judge_with_hindsight, judge_with_new_h
 log = structlog.get_logger()
 
 MAX_SWEEP_LENGTH = 20
-"""Maximum number of later exposures that are searched for the end of a focus sweep."""
+"""Maximum number of earlier exposures that are searched for the start of a focus sweep."""
 MAX_RECOMPUTED_VERDICTS = 5000
 """Maximum number of later exposures whose verdicts are recomputed."""
 MAX_OTHER_NIGHT_AGE = timedelta(hours=12)
@@ -36,28 +34,6 @@ DEBOUNCE_S = 0.5
 """Idle time after which verdicts are recomputed, so that a backlog needs one pass instead of one per exposure."""
 FINISH_TIMEOUT_S = 7.0
 """Maximum time for which a stopping gather recomputes verdicts. `rapid up` waits a little longer for its roles."""
-
-
-def refit_sweep(late_summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> list[ExposureSummary]:
-    """Fit a focus sweep again if one of its points is summarised after its end; return the changed summaries."""
-    if not late_summary.is_complete or late_summary.image_type != ImageType.FOCUS.value:
-        return []
-
-    def is_same_sweep(other: ExposureSummary) -> bool:
-        return (other.day_obs, other.image_type, other.metadata.group_id) == (
-            late_summary.day_obs,
-            late_summary.image_type,
-            late_summary.metadata.group_id,
-        )
-
-    rest_of_sweep = list(takewhile(is_same_sweep, _read_following(late_summary, results, limit=MAX_SWEEP_LENGTH)))
-    if not rest_of_sweep:
-        return []
-    last = rest_of_sweep[-1]
-    last.metrics["focus_note"] = None
-    add_focus_sweep(last, results, products)
-    stored = add_to_published(last, results, products, metrics=last.metrics, products=last.products)
-    return [] if stored is None else [stored]
 
 
 def recompute_following_verdicts(

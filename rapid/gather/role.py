@@ -23,10 +23,10 @@ from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import is_waiting_for_raws
 from rapid.gather.early_results import decode_arriving_results
-from rapid.gather.late_exposures import LaterVerdictUpdater, refit_sweep
+from rapid.gather.late_exposures import LaterVerdictUpdater
 from rapid.gather.metrics import GatherMetrics
 from rapid.gather.summary_maker import SummaryMaker, SummaryStep
-from rapid.gather.sweep import add_donut_pair, add_focus_sweep
+from rapid.gather.sweep import add_donut_pair, add_focus_sweep, refit_sweep
 from rapid.gather.verdict import update_verdicts_of_exposure
 from rapid.gather.wavefront import find_later_partners
 from rapid.stores.products.store import ProductsStore

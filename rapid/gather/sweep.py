@@ -57,8 +57,7 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
         return
     if summary.metrics.get("focus_note"):  # from an attempt with fewer points
         summary.metrics["focus_note"] = None
-    sweep = find_group(summary, results)
-    points = SweepPoints.from_summaries(sweep)
+    points = SweepPoints.from_summaries(find_group(summary, results))
     metrics = points.metrics()
     is_fitted = "best_focus_mm" in metrics
     if is_fitted:
@@ -70,10 +69,22 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
         metrics = convert_to_focuser_unit(metrics, focuser)
     summary.metrics |= metrics
     if is_fitted:
-        if sweep[-1] is not summary:  # Readers expect the result at the last exposure, even if that was made earlier.
-            cleared_note = dict.fromkeys(sweep[-1].metrics.keys() & {"focus_note"})
-            add_to_published(sweep[-1], results, products, metrics=cleared_note | metrics)
         add_product(summary, products, SWEEP_POINTS_PRODUCT, "json", points.model_dump_json().encode())
+
+
+def refit_sweep(late_summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> list[ExposureSummary]:
+    """Fit a sweep again at its last exposure, where readers expect the result; return the changed summaries.
+
+    Workers take the newest exposure first, so the last one may have been fitted before the other points existed.
+    """
+    if late_summary.image_type != ImageType.FOCUS.value:
+        return []
+    last = find_group(late_summary, results)[-1]
+    if last is late_summary:
+        return []
+    add_focus_sweep(last, results, products)
+    stored = add_to_published(last, results, products, metrics=last.metrics, products=last.products)
+    return [] if stored is None else [stored]
 
 
 def add_recognised_sweep(summary: ExposureSummary, results: ResultsStore) -> None:

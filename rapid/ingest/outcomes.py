@@ -75,7 +75,11 @@ class OutcomeRecorder:
         return to_retry
 
     async def _announce(self, exposure_id: int, dataset_type: str, outcomes: Iterable[IngestOutcome]) -> None:
-        states = [(one.item.header.info.detector, one.final_state) for one in outcomes if one.item.header is not None]
+        states = [
+            (header.info.detector, outcome.final_state)
+            for outcome in outcomes
+            if (header := outcome.item.header) is not None
+        ]
         to_announce = {detector for detector, state in states if state is not FinalState.ALREADY_INGESTED}
         already_ingested = {detector for detector, _ in states} - to_announce
         if already_ingested:

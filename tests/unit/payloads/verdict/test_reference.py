@@ -8,8 +8,8 @@ from payloads.verdict.features.rotated_field import align_rotated
 from payloads.verdict.judge import judge
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
-from rapid.gather.late_exposures import recompute_following_verdicts, refit_sweep
-from rapid.gather.sweep import add_focus_sweep
+from rapid.gather.late_exposures import recompute_following_verdicts
+from rapid.gather.sweep import add_focus_sweep, refit_sweep
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
