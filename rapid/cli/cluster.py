@@ -383,8 +383,8 @@ def plan(
         )
         needed = f"{wavefronts.pair_workers} workers" if wavefronts.pair_workers else "no number of workers"
         print(
-            f"full array  a pair takes {wavefronts.pair_s:.0f} s; {needed} would finish within the "
-            f"{WAVEFRONT_DEADLINE_S:g} s of the active optics"
+            f"full array  a pair takes {wavefronts.pair_s:.0f} s on the workers above; {needed} (--workers) would "
+            f"finish within the {WAVEFRONT_DEADLINE_S:g} s of the active optics"
         )
     for line in cluster_plan.advice:
         print(f"advice      {line}")

@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.gaussian import MAD_TO_SIGMA
+from rapid.base.text.plurals import pluralize
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 
@@ -364,8 +365,8 @@ def plan_cluster(
         )
     elif load <= workers and load > workers - n_lost_workers:
         advice.append(
-            f"with a node lost, {workers - n_lost_workers} workers do {(workers - n_lost_workers) / load:.0%} of the work: {_advise_shedding((workers - n_lost_workers) / load)} "
-            f"until its pods are back, or add {math.ceil(load * 1.1) + n_lost_workers - workers} more workers"
+            f"with a node lost, {_describe_overload(workers - n_lost_workers, load)} until its pods are back, "
+            f"or add {pluralize(math.ceil(load * 1.1) + n_lost_workers - workers, 'more worker')}"
         )
     return ClusterPlan(
         workers=workers,
@@ -394,14 +395,16 @@ def _count_nodes(nodes: Nodes, workers: int, worker_gb: float, *, cores: float, 
     return max(math.ceil(workers / per_node), math.ceil(cores / usable_cores), math.ceil(memory_gb / usable_gb))
 
 
+def _describe_overload(workers: int, load: float) -> str:
+    """Return the fraction of the work that some workers do, and how to shed the rest."""
+    subject = "1 worker does" if workers == 1 else f"{workers} workers do"
+    return f"{subject} {workers / load:.0%} of the work: {_advise_shedding(workers / load)}"
+
+
 def _advise_on_overload(demand: ClusterLoad, latency: Latency, load: float, workers: int) -> list[str]:
     """Return the advice if the workers do not suffice."""
     if load > workers:
-        fraction = workers / load
-        n_needed = math.ceil(load * 1.1)
-        return [
-            f"{workers} workers do {fraction:.0%} of the work: {_advise_shedding(fraction)}, or use at least {n_needed} workers"
-        ]
+        return [f"{_describe_overload(workers, load)}, or use at least {math.ceil(load * 1.1)} workers"]
     if demand.arrival_s >= demand.cadence_s:
         return [
             f"raws of an exposure arrive over {demand.arrival_s:.1f} s: no exposure is complete before the next one starts, with any number of workers"
