@@ -109,7 +109,7 @@ roles:
 
 workers:
   science:
-    # The quick look needs 27 workers. For a full-array pair within MTAOS's timeout, each CCD has its own.
+    # With 27 workers, the quick look takes a few seconds. For a full-array pair within MTAOS's timeout, each CCD has its own.
     replicas: 189
     shadowReplicas: 27
     pools: [science]
