@@ -4,11 +4,13 @@ import asyncio
 import signal
 import subprocess
 import sys
+from contextlib import ExitStack, closing
 from pathlib import Path
 
 import numpy as np
+import psycopg
 import pytest
-from lsst.daf.butler import Butler, DatasetProvenance, DatasetType
+from lsst.daf.butler import Butler, Config, DatasetProvenance, DatasetType
 from lsst.utils.packages import Packages
 
 from payloads.lsst_pipeline import output_run
@@ -23,6 +25,7 @@ from rapid.definitions.pipeline.models import Pipeline, Step
 from rapid.errors import PayloadError, PayloadRetryError
 from rapid.gather.visit_pipeline import VisitPipelineStep
 from tests.integration.payloads.lsst_pipeline.test_lsst_pipeline import PIPELINE, SKY, make_frame, make_image
+from tests.support.postgres import serve_postgres
 from tests.support.records import make_summary
 
 DATA_ID_KEYS = ("instrument", "visit", "detector")
@@ -50,8 +53,11 @@ quick.run(make_frame(None))
 @pytest.fixture(scope="module")
 def repository(tmp_path_factory) -> str:
     """A repository with the inputs of one exposure."""
-    root = str(tmp_path_factory.mktemp("butler") / "repo")
-    Butler.makeRepo(root)
+    return make_repository(str(tmp_path_factory.mktemp("butler") / "repo"))
+
+
+def make_repository(root: str, config: Config | None = None) -> str:
+    Butler.makeRepo(root, config)
     with Butler.from_config(root, writeable=True, run="inputs") as butler:
         image = DatasetType("quick_image", DATA_ID_KEYS, "NumpyArray", universe=butler.dimensions)
         header = DatasetType("quick_header", DATA_ID_KEYS, "StructuredDataDict", universe=butler.dimensions)
@@ -304,3 +310,22 @@ def test_in_shadow_mode_a_pipeline_runs_but_writes_nothing(repository, monkeypat
     of_the_visit = RepositoryPipeline(repository, PIPELINE, collections=["shadow"], overrides={}, output_chain="shadow")
     with pytest.raises(PayloadError, match="skipped in shadow mode"):
         of_the_visit.open()
+
+
+def test_shadow_mode_needs_only_a_database_user_who_can_read(tmp_path, monkeypatch):
+    with serve_postgres() as url, ExitStack() as connections:
+        # A payload keeps its connections until its process ends, so the test closes them.
+        connect = psycopg.connect
+        monkeypatch.setattr(psycopg, "connect", lambda *a, **k: connections.enter_context(closing(connect(*a, **k))))
+        administrator = psycopg.connect(url, autocommit=True)
+        administrator.execute("CREATE EXTENSION btree_gist")
+        monkeypatch.setenv("PGUSER", "rapid")
+        database = url.replace("://rapid@", "+psycopg://")
+        root = make_repository(str(tmp_path), Config({"registry": {"db": database, "namespace": "public"}}))
+        administrator.execute("CREATE USER reader; GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader")
+        monkeypatch.setenv("PGUSER", "reader")
+        with pytest.raises(PayloadRetryError, match="permission denied"):
+            payload(root, output_chain="shadow").run(make_frame(None))
+        monkeypatch.setenv(READ_ONLY_BUTLER_VARIABLE, "1")
+        payload(root, output_chain="shadow").run(frame := make_frame(None))
+    assert frame.metrics["quick_summary_n"] == 2
