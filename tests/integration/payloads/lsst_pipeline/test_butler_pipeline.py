@@ -4,7 +4,7 @@ import asyncio
 import signal
 import subprocess
 import sys
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 from pathlib import Path
 
 import numpy as np
@@ -12,6 +12,7 @@ import psycopg
 import pytest
 from lsst.daf.butler import Butler, Config, DatasetProvenance, DatasetType
 from lsst.utils.packages import Packages
+from sqlalchemy import Pool, event
 
 from payloads.lsst_pipeline import output_run
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig, renumber_planes
@@ -312,20 +313,29 @@ def test_in_shadow_mode_a_pipeline_runs_but_writes_nothing(repository, monkeypat
         of_the_visit.open()
 
 
-def test_shadow_mode_needs_only_a_database_user_who_can_read(tmp_path, monkeypatch):
-    with serve_postgres() as url, ExitStack() as connections:
-        # A payload keeps its connections until its process ends, so the test closes them.
-        connect = psycopg.connect
-        monkeypatch.setattr(psycopg, "connect", lambda *a, **k: connections.enter_context(closing(connect(*a, **k))))
-        administrator = psycopg.connect(url, autocommit=True)
+@pytest.fixture
+def postgres_url():
+    """A server whose connections are closed at the end, because a payload keeps its own as long as its process lives."""
+    with serve_postgres() as url, ExitStack() as cleanup:
+
+        def close_later(connection, _record):
+            cleanup.callback(connection.close)
+
+        event.listen(Pool, "connect", close_later)
+        cleanup.callback(event.remove, Pool, "connect", close_later)
+        yield url
+
+
+def test_shadow_mode_needs_only_a_database_user_who_can_read(postgres_url, tmp_path, monkeypatch):
+    with psycopg.connect(postgres_url, autocommit=True) as administrator:
         administrator.execute("CREATE EXTENSION btree_gist")
         monkeypatch.setenv("PGUSER", "rapid")
-        database = url.replace("://rapid@", "+psycopg://")
+        database = postgres_url.replace("://rapid@", "+psycopg://")
         root = make_repository(str(tmp_path), Config({"registry": {"db": database, "namespace": "public"}}))
         administrator.execute("CREATE USER reader; GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader")
-        monkeypatch.setenv("PGUSER", "reader")
-        with pytest.raises(PayloadRetryError, match="permission denied"):
-            payload(root, output_chain="shadow").run(make_frame(None))
-        monkeypatch.setenv(READ_ONLY_BUTLER_VARIABLE, "1")
-        payload(root, output_chain="shadow").run(frame := make_frame(None))
+    monkeypatch.setenv("PGUSER", "reader")
+    with pytest.raises(PayloadRetryError, match="permission denied"):
+        payload(root, output_chain="shadow").run(make_frame(None))
+    monkeypatch.setenv(READ_ONLY_BUTLER_VARIABLE, "1")
+    payload(root, output_chain="shadow").run(frame := make_frame(None))
     assert frame.metrics["quick_summary_n"] == 2
