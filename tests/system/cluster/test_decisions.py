@@ -319,6 +319,7 @@ def test_a_lost_node_raises_latencies_and_too_few_workers_shed_load():
     few = plan_cluster(demand, costs, Nodes(), workers=10)
     assert few.sheds
     assert any(line.startswith("10 workers do") for line in few.advice)
+    assert plan_cluster(demand, costs, Nodes(), workers=1).advice[0].startswith("1 worker does 5% of the work")
 
 
 def test_a_free_worker_takes_the_newest_exposure():

@@ -120,6 +120,7 @@ def test_a_sweep_without_a_group_that_is_processed_newest_first_has_its_fit_at_t
         changed = refit_sweep(summary, results, products)
     last = results.latest_summary("LSSTCam", make_sweep_summary(5).exposure)
     assert changed == [last]
+    assert last.metrics["n_sweep_points"] == 5
     assert SWEEP_POINTS_PRODUCT in last.products
     assert (last.metrics["best_focus_mm"], last.metrics["focus_note"]) == (pytest.approx(BEST_MM), None)
 
