@@ -1,6 +1,6 @@
 """Combine the checks and the causes of an exposure into its verdict. Pure functions."""
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 
 from payloads.verdict.causes import CauseKind
@@ -38,33 +38,84 @@ def decide_verdict(
     declared
         The quantities whose limits a user has set. One that decides the grade is always named.
     """
-    checks, causes, unmeasured = sorted(checks, key=_rank_check), list(causes), tuple(not_measured)
+    checks = sorted(checks, key=_rank_check)
+    causes = list(causes)
+    not_measured = tuple(not_measured)
+
     missed = [check for check in checks if check.judgement.is_miss]
-    grades = [*(check.judgement for check in missed if not _is_total(check)), *(cause.grade for cause in causes)]
-    no_fwhm = next((entry for entry in unmeasured if entry.code == LimitedQuantity.IMAGE_QUALITY), None)
-    judgement = (
-        find_worst([Judgement.CANNOT_TELL if no_fwhm else None, *grades, *(check.judgement for check in missed)])
-        or Judgement.GOOD
-    )
-    # The effective exposure time includes the other losses, so a miss is listed only if they do not give its grade.
-    implied = [check for check in missed if _is_total(check) and find_worst([check.judgement, *grades]) in grades]
-    ranked = rank_causes(causes, judgement, missed, implied)
-    decisive = [check for check in missed if check.judgement is judgement and check not in implied]
-    if ranked and ranked[0].grade is not judgement and not any(ranked[0].explains(one.requirement) for one in decisive):
-        implied = [check for check in implied if check.judgement is not judgement]  # It is why this cause leads.
-    checks, missed = ([check for check in group if check not in implied] for group in (checks, missed))
-    verdict = Verdict(judgement=judgement, causes=ranked, checks=checks, not_measured=unmeasured)
+    judgement = _find_worst_grade(missed, causes, not_measured)
+
+    implied = _find_implied_misses(missed, causes)
+    ranked_causes = rank_causes(causes, judgement, missed, implied)
+    shown_checks = _drop_implied_checks(checks, implied, ranked_causes, judgement)
+    verdict = Verdict(judgement=judgement, causes=ranked_causes, checks=shown_checks, not_measured=not_measured)
+
     main_cause = next(iter(verdict.causes_to_correct), None)
-    sentences = [] if main_cause is None else [f"{capitalise(main_cause.text)}."]
+    reason = _describe_reason(verdict, main_cause, fwhm_arcsec=fwhm_arcsec, declared=declared)
+    advice = main_cause.advice if main_cause else ""
+    return verdict.model_copy(update={"reason": reason, "advice": advice})
+
+
+def _find_worst_grade(
+    missed: Sequence[Check], causes: Sequence[Cause], not_measured: Sequence[NotMeasured]
+) -> Judgement:
+    """Return the grade of an exposure. Without a FWHM, it cannot be Good."""
+    grades = [cause.grade for cause in causes]
+    grades += [check.judgement for check in missed]
+    if _find_missing_fwhm(not_measured):
+        grades.append(Judgement.CANNOT_TELL)
+    return find_worst(grades) or Judgement.GOOD
+
+
+def _find_missing_fwhm(not_measured: Sequence[NotMeasured]) -> NotMeasured | None:
+    return next((entry for entry in not_measured if entry.code == LimitedQuantity.IMAGE_QUALITY), None)
+
+
+def _find_implied_misses(missed: Sequence[Check], causes: Sequence[Cause]) -> list[Check]:
+    """Return the miss of the effective exposure time, if one of the losses that it includes is graded as badly."""
+    other_grades = [cause.grade for cause in causes]
+    other_grades += [check.judgement for check in missed if not _is_total(check)]
+    totals = filter(_is_total, missed)
+    return [check for check in totals if find_worst([check.judgement, *other_grades]) in other_grades]
+
+
+def _drop_implied_checks(
+    checks: Sequence[Check], implied: Sequence[Check], ranked_causes: Sequence[Cause], judgement: Judgement
+) -> list[Check]:
+    """Return the checks that are shown. An implied one stays if nothing else shows why the first cause leads."""
+    shown = [check for check in checks if check not in implied]
+    if not ranked_causes:
+        return shown
+
+    leading = ranked_causes[0]
+    decisive = [check for check in shown if check.judgement is judgement]
+    if leading.grade is judgement or any(leading.explains(check.requirement) for check in decisive):
+        return shown
+    return [check for check in checks if check in shown or check.judgement is judgement]
+
+
+def _describe_reason(
+    verdict: Verdict, main_cause: Cause | None, *, fwhm_arcsec: float | None, declared: Collection[str]
+) -> str:
+    """Return the main cause, followed by the missed limits that are needed to understand the grade."""
+    sentences = []
+    if main_cause is not None:
+        sentences.append(f"{capitalise(main_cause.text)}.")
+
     needs_numbers = main_cause is None or not _is_graded_by_itself(main_cause)
-    for check in missed:
+    for check in verdict.checks:
+        if not check.judgement.is_miss:
+            continue
         is_declared = check.requirement in declared
-        is_explained = needs_numbers and find_explanation(check, verdict.causes) in (None, main_cause)
-        if is_explained or (is_declared and check.judgement is judgement):
+        decides_grade = check.judgement is verdict.judgement
+        has_no_other_cause = find_explanation(check, verdict.causes) in (None, main_cause)
+        if (needs_numbers and has_no_other_cause) or (is_declared and decides_grade):
             sentences.append(describe_miss(check, fwhm_arcsec, is_declared=is_declared))
-    if needs_numbers and no_fwhm is not None and judgement is Judgement.CANNOT_TELL:
-        sentences.append(f"{capitalise(no_fwhm.why)}. The FWHM could not be measured.")
-    return verdict.model_copy(update={"reason": " ".join(sentences), "advice": main_cause.advice if main_cause else ""})
+
+    missing_fwhm = _find_missing_fwhm(verdict.not_measured)
+    if needs_numbers and missing_fwhm and verdict.judgement is Judgement.CANNOT_TELL:
+        sentences.append(f"{capitalise(missing_fwhm.why)}. The FWHM could not be measured.")
+    return " ".join(sentences)
 
 
 def _is_graded_by_itself(cause: Cause) -> bool:
@@ -78,7 +129,10 @@ def _is_total(check: Check) -> bool:
 
 
 def _rank_check(check: Check) -> tuple[bool, bool, bool, float]:
-    miss = 0.0 if check.value is None else measure_miss_factor(check.value, check.limit, is_upper=check.is_upper)
+    """Return a key that sorts by grade, then single losses before their total, and then the largest miss first."""
+    miss = 0.0
+    if check.value is not None:
+        miss = measure_miss_factor(check.value, check.limit, is_upper=check.is_upper)
     return check.judgement is not Judgement.BAD, check.judgement is not Judgement.USABLE, _is_total(check), -miss
 
 
@@ -98,31 +152,48 @@ def regrade_with_limits(
     """
     if not limits or not verdict.checks:
         return verdict
-    checks = {LimitedQuantity(check.requirement): check for check in verdict.checks}
-    # Seeing is significant only relative to a limit on the FWHM, so a new limit resets its significance.
-    causes = [
-        cause.model_copy(update={"is_significant": False})
-        if cause.kind is CauseKind.ATMOSPHERE and LimitedQuantity.IMAGE_QUALITY in limits
-        else cause
-        for cause in verdict.causes
-    ]
-    # If a request sets its own limit on a quantity that missed the site's, that loss is declared as acceptable.
-    total = checks.pop(LimitedQuantity.EFFECTIVE_TIME, None)
-    if total is not None and (
-        LimitedQuantity.EFFECTIVE_TIME in limits
-        or not any(checks[name].judgement.is_miss for name in limits.keys() & checks.keys())
-    ):
-        checks[LimitedQuantity.EFFECTIVE_TIME] = total
-    for name, limit in limits.items():
-        unchecked = (zenith_arcsec or fwhm_arcsec) if name is LimitedQuantity.IMAGE_QUALITY else None
-        value, baseline = (checks[name].value, checks[name].baseline) if name in checks else (unchecked, None)
-        checks[name] = make_check(name, value, limit, REQUEST_LIMIT_SOURCE, baseline=baseline)
+
+    checks = _replace_limits(verdict.checks, limits, zenith_arcsec or fwhm_arcsec)
+    causes = list(verdict.causes)
+    if LimitedQuantity.IMAGE_QUALITY in limits:
+        causes = [_reset_seeing(cause) for cause in causes]
+
     decided = decide_verdict(
-        checks.values(), causes, fwhm_arcsec=fwhm_arcsec, not_measured=verdict.not_measured, declared=limits.keys()
+        checks, causes, fwhm_arcsec=fwhm_arcsec, not_measured=verdict.not_measured, declared=limits.keys()
     )
     if decided.judgement is Judgement.BAD and not decided.causes_to_correct:
         return decided.model_copy(update={"advice": MISSED_LIMIT_ADVICE})
     return decided
+
+
+def _replace_limits(
+    site_checks: Sequence[Check], limits: Mapping[LimitedQuantity, float], fwhm_arcsec: float | None
+) -> list[Check]:
+    """Return the checks with the limits of a request in place of the site's."""
+    checks = {LimitedQuantity(check.requirement): check for check in site_checks}
+
+    # If a request sets its own limit on a quantity that missed the site's, that loss is declared as acceptable.
+    total = checks.pop(LimitedQuantity.EFFECTIVE_TIME, None)
+    accepts_a_loss = any(checks[name].judgement.is_miss for name in limits.keys() & checks.keys())
+    if total is not None and (LimitedQuantity.EFFECTIVE_TIME in limits or not accepts_a_loss):
+        checks[LimitedQuantity.EFFECTIVE_TIME] = total
+
+    for name, limit in limits.items():
+        value = baseline = None
+        if name in checks:
+            value = checks[name].value
+            baseline = checks[name].baseline
+        elif name is LimitedQuantity.IMAGE_QUALITY:
+            value = fwhm_arcsec
+        checks[name] = make_check(name, value, limit, REQUEST_LIMIT_SOURCE, baseline=baseline)
+    return list(checks.values())
+
+
+def _reset_seeing(cause: Cause) -> Cause:
+    """Return a cause for a new limit on the FWHM. Seeing is significant only relative to such a limit."""
+    if cause.kind is CauseKind.ATMOSPHERE:
+        return cause.model_copy(update={"is_significant": False})
+    return cause
 
 
 def add_cause_start_time(

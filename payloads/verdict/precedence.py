@@ -21,8 +21,10 @@ MIN_HIDING_LOSS = 0.84
 
 If they are gone under a darker sky, it is the cloud that hides them which is lit.
 """
-UNKNOWN_CLAIM, MAX_CLAIM = 0.5, 0.999
-"""The loss that is assumed for a finding without an estimate, and the largest one that has a logarithm."""
+UNKNOWN_CLAIM = 0.5
+"""The loss that is assumed for a finding without an estimate."""
+MAX_CLAIM = 0.999
+"""The largest loss that is shared out, because the shares need the logarithm of what remains."""
 
 
 class Diagnosis:
@@ -39,21 +41,33 @@ class Diagnosis:
     """
 
     def __init__(self, kind: CauseKind, finding: Finding, *, min_loss: float) -> None:
-        self.kind, self.finding, self.message = kind, finding, kind.spec.messages[finding.variant]
-        self.group, self.role, self.grade = kind.spec.group, self.message.role or kind.spec.role, self.message.grade
+        self.kind = kind
+        self.finding = finding
+        self.message = kind.spec.messages[finding.variant]
+        self.group = kind.spec.group
+        self.role = self.message.role or kind.spec.role
+        self.grade = self.message.grade
         self.is_failure = self.grade is Judgement.BAD
-        loss = 1.0 if self.is_failure and finding.loss is None else finding.loss
-        self.loss = None if loss is None else round(min(max(loss, 0.0), 1.0), 3)
+
+        self.loss: float | None = None
+        self.cost: float | None = None
+        if self.is_failure:
+            self.loss = self.cost = 1.0
+        if finding.loss is not None:
+            self.loss = round(min(max(finding.loss, 0.0), 1.0), 3)
+
+        claim = UNKNOWN_CLAIM if self.loss is None else self.loss
+        self.claims = dict.fromkeys(finding.factors, claim)
+
         has_reportable_loss = kind.spec.is_always_reported or self.loss is None or self.loss >= min_loss
         self.is_significant = self.grade is not None or (finding.is_significant and has_reportable_loss)
-        self.claims = dict.fromkeys(finding.factors, UNKNOWN_CLAIM if self.loss is None else self.loss)
-        self.cost = 1.0 if self.is_failure else None
 
     def take_over(self, other: "Diagnosis") -> None:
         """Take over the grade and the losses of a finding that it replaces. A declared cause excuses the grade."""
         if self.role is not Role.DECLARED and not self.voids_measurements:
             self.grade = find_worst((self.grade, other.grade))
-        self.claims |= {factor: max(claim, self.claims.get(factor, 0.0)) for factor, claim in other.claims.items()}
+        for factor, claim in other.claims.items():
+            self.claims[factor] = max(claim, self.claims.get(factor, 0.0))
 
     @property
     def voids_measurements(self) -> bool:
@@ -62,10 +76,19 @@ class Diagnosis:
 
     def rank_specificity(self) -> tuple[int, bool]:
         """Return a key that sorts the more specific findings first."""
-        ranks = {Role.DECLARED: 1, Role.SUBSYSTEM: 2}
-        # Noise hides stars, and not the reverse.
-        ranks[Role.CONSEQUENCE] = 5 if self.group is CauseGroup.TRANSPARENCY else 4
-        return 0 if self.voids_measurements else ranks.get(self.role, 3), not self.is_failure
+        if self.voids_measurements:
+            rank = 0
+        elif self.role is Role.DECLARED:
+            rank = 1
+        elif self.role is Role.SUBSYSTEM:
+            rank = 2
+        elif self.role is not Role.CONSEQUENCE:
+            rank = 3
+        elif self.group is not CauseGroup.TRANSPARENCY:  # Noise hides stars, and not the reverse.
+            rank = 4
+        else:
+            rank = 5
+        return rank, not self.is_failure
 
     def hides(self, other: "Diagnosis") -> bool:
         """Return whether it replaces a less specific finding of any size, because it excuses it or disturbs its test."""
@@ -74,6 +97,7 @@ class Diagnosis:
         if self.role is Role.DECLARED:
             hides_stars = other.role is Role.CONSEQUENCE and other.group in STAR_GROUPS
             return other.group is self.group or hides_stars or (is_shape and is_unspecific)
+
         has_failed = self.is_failure or (self.role is Role.SUBSYSTEM and self.grade is Judgement.BAD)
         is_disturbing = has_failed and self.role is not Role.CONSEQUENCE
         return self.voids_measurements or (is_disturbing and (is_shape or is_unspecific))
@@ -84,6 +108,7 @@ class Diagnosis:
         has_lost_stars = other.is_failure and other.group in STAR_GROUPS
         if is_brightness and has_lost_stars and (self.loss or 0.0) < MIN_HIDING_LOSS:
             return False
+
         if other.role is Role.CONSEQUENCE:  # What blurs or dims stars can hide them, but cannot add noise.
             return other.group in STAR_GROUPS or self.group not in {*SHAPE_GROUPS, CauseGroup.TRANSPARENCY}
         if self.role is Role.SUBSYSTEM:  # The fit of the optics can take any motion for a blur.
@@ -93,52 +118,99 @@ class Diagnosis:
 
 def diagnose(signals: Signals, checks: Sequence[Check]) -> list[Diagnosis]:
     """Apply the rules, and return the findings that no more specific one replaces, the largest loss first."""
-    findings = ((kind, RULES[kind](signals)) for kind in CauseKind if kind in RULES)
-    candidates = [
-        Diagnosis(kind, finding, min_loss=signals.thresholds.min_loss) for kind, finding in findings if finding
-    ]
+    candidates = _apply_rules(signals)
     sweep = next((candidate for candidate in candidates if candidate.role is Role.SWEEP), None)
+
+    kept = _keep_most_specific([candidate for candidate in candidates if candidate is not sweep])
+    if sweep is not None:
+        kept = _merge_into_sweep(sweep, kept)
+
+    _share_out_losses(kept, signals, checks)
+    return sorted(kept, key=lambda diagnosis: -max(diagnosis.cost or 0.0, diagnosis.loss or 0.0))
+
+
+def _apply_rules(signals: Signals) -> list[Diagnosis]:
+    candidates = []
+    for kind in CauseKind:
+        if kind not in RULES:
+            continue
+        finding = RULES[kind](signals)
+        if finding is not None:
+            candidates.append(Diagnosis(kind, finding, min_loss=signals.thresholds.min_loss))
+    return candidates
+
+
+def _keep_most_specific(candidates: Sequence[Diagnosis]) -> list[Diagnosis]:
+    """Return the findings that remain when each has taken over the less specific ones that it replaces."""
     kept: list[Diagnosis] = []
-    for candidate in sorted((other for other in candidates if other is not sweep), key=Diagnosis.rank_specificity):
-        if (replacement := _find_replacement(candidate, kept)) is None:
+    for candidate in sorted(candidates, key=Diagnosis.rank_specificity):
+        replacement = _find_replacement(candidate, kept)
+        if replacement is None:
             kept.append(candidate)
         else:
             replacement.take_over(candidate)
-    if sweep is not None and not any(other.voids_measurements for other in kept):
+    return kept
+
+
+def _merge_into_sweep(sweep: Diagnosis, diagnoses: list[Diagnosis]) -> list[Diagnosis]:
+    """Return the findings with a focus sweep in place of those that it causes, unless there is no image of the sky."""
+    if any(diagnosis.voids_measurements for diagnosis in diagnoses):
+        return diagnoses
+
+    kept = [sweep]
+    for diagnosis in diagnoses:
         # Astigmatism elongates defocused stars, so an elongation without further evidence belongs to the sweep too.
-        replaced = [other for other in kept if other.group is sweep.group or other.kind is CauseKind.MOTION]
-        for other in replaced:
-            sweep.take_over(other)
-        kept = [sweep, *(other for other in kept if other not in replaced)]
+        if diagnosis.group is sweep.group or diagnosis.kind is CauseKind.MOTION:
+            sweep.take_over(diagnosis)
+        else:
+            kept.append(diagnosis)
+    return kept
+
+
+def _share_out_losses(diagnoses: Sequence[Diagnosis], signals: Signals, checks: Sequence[Check]) -> None:
+    """Set the cost of each finding to its share of the graded losses. A failure keeps the whole cost."""
     missed = {check.requirement for check in checks if check.judgement.is_miss}
     for factor, remaining in signals.factors.items():
-        if factor not in signals.excused or factor.limited_by in missed:  # A loss within a user's limit is not graded.
-            _share_out(
-                factor, remaining, [other for other in kept if other.claims.get(factor) and not other.is_failure]
-            )
-    return sorted(kept, key=lambda other: -max(other.cost or 0.0, other.loss or 0.0))
+        is_within_declared_limit = factor in signals.excused and factor.limited_by not in missed
+        if is_within_declared_limit:
+            continue
+        claimants = [one for one in diagnoses if one.claims.get(factor) and not one.is_failure]
+        _share_out(factor, remaining, claimants)
 
 
 def _share_out(factor: Factor, remaining: float, diagnoses: Sequence[Diagnosis]) -> None:
     """Divide one factor of the effective exposure time among its causes, in proportion to their own estimates."""
     weights = [-math.log(1.0 - min(diagnosis.claims[factor], MAX_CLAIM)) for diagnosis in diagnoses]
     remaining = max(remaining, 1.0 - MAX_CLAIM)
-    # Each part of the field has its own measured loss, so none is blamed for that of another part.
-    total = max(sum(weights), -math.log(remaining) if factor is Factor.AREA else 0.0)
+
+    total_weight = sum(weights)
+    if factor is Factor.AREA:
+        # Each part of the field has its own measured loss, so none is blamed for that of another part.
+        total_weight = max(total_weight, -math.log(remaining))
+
     for diagnosis, weight in zip(diagnoses, weights, strict=True):
-        diagnosis.cost = 1.0 - (1.0 - (diagnosis.cost or 0.0)) * remaining ** (weight / total) or None
+        left_by_other_factors = 1.0 - (diagnosis.cost or 0.0)
+        left_by_this_factor = remaining ** (weight / total_weight)
+        cost = 1.0 - left_by_other_factors * left_by_this_factor
+        diagnosis.cost = cost or None
 
 
 def _find_replacement(candidate: Diagnosis, kept: list[Diagnosis]) -> Diagnosis | None:
     """Return the finding that is reported instead of a less specific one; None if there is none."""
-    if hiding := next((other for other in kept if other.hides(candidate)), None):
-        return hiding
-    accounting = (other for other in kept if other.is_significant and other.can_account_for(candidate))
-    losses = {other: other.loss or float(other.grade is not None) for other in accounting}
-    total_loss = 1.0 - math.prod(1.0 - loss for loss in losses.values())
-    return (
-        max(losses, key=losses.__getitem__) if total_loss >= MIN_EXPLAINED_FRACTION * (candidate.loss or 1.0) else None
-    )
+    for other in kept:
+        if other.hides(candidate):
+            return other
+
+    accounting = [other for other in kept if other.is_significant and other.can_account_for(candidate)]
+    explained_loss = 1.0 - math.prod(1.0 - _assume_loss(other) for other in accounting)
+    if explained_loss >= MIN_EXPLAINED_FRACTION * (candidate.loss or 1.0):
+        return max(accounting, key=_assume_loss)
+    return None
+
+
+def _assume_loss(diagnosis: Diagnosis) -> float:
+    """Return the loss that a finding can explain. Without an estimate, that is everything if it has a grade."""
+    return diagnosis.loss or float(diagnosis.grade is not None)
 
 
 def rank_causes(
@@ -149,19 +221,25 @@ def rank_causes(
     Failures come first. Then come the reasons for the grade, the causes of other missed limits, and the notes. A missed
     limit that the verdict leaves ``unlisted`` counts only for a significant cause.
     """
-    pairs = [(check, cause) for check in missed if (cause := find_explanation(check, causes))]
-    pairs = [(check, cause) for check, cause in pairs if cause.is_significant or check not in unlisted]
-    explanations = [cause for _, cause in pairs]
-    reasons = [cause for check, cause in pairs if check.judgement is judgement]
+    explains_a_miss = []
+    explains_the_grade = []
+    for check in missed:
+        explanation = find_explanation(check, causes)
+        if explanation is None or (check in unlisted and not explanation.is_significant):
+            continue
+        explains_a_miss.append(explanation)
+        if check.judgement is judgement:
+            explains_the_grade.append(explanation)
 
     def rank(cause: Cause) -> tuple[int, int]:
         if cause.grade in {Judgement.BAD, Judgement.CANNOT_TELL}:
             return 0, list(CauseKind).index(cause.kind)
-        conditions = (
-            cause in reasons or cause.grade is judgement,
-            cause in explanations or cause.grade,
-            cause.is_significant,
-        )
-        return next((index for index, holds in enumerate(conditions, start=1) if holds), len(conditions) + 1), 0
+        if cause in explains_the_grade or cause.grade is judgement:
+            return 1, 0
+        if cause in explains_a_miss or cause.grade is not None:
+            return 2, 0
+        if cause.is_significant:
+            return 3, 0
+        return 4, 0
 
     return sorted(causes, key=rank)
