@@ -4,9 +4,9 @@ import math
 import statistics
 from bisect import bisect
 from itertools import pairwise
-from operator import sub
 
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
@@ -40,7 +40,7 @@ class Baseline(StoredRecord):
 
 def list_measured(values: Array) -> list[float]:
     """Return the values that are not NaN."""
-    measured: list[float] = values[values == values].tolist()
+    measured: list[float] = values[~np.isnan(values)].tolist()
     return measured
 
 
@@ -53,29 +53,41 @@ def find_quantile(values: Array, fraction: float) -> float:
     [1.0, 3.0, 4.0]
     """
     ordered = sorted(list_measured(values))
-    return ordered[min(int(fraction * len(ordered)), len(ordered) - 1)] if ordered else math.nan
+    if not ordered:
+        return math.nan
+    index = min(int(fraction * len(ordered)), len(ordered) - 1)
+    return ordered[index]
 
 
 def find_median(values: Array, *, n_last: int = 0, default: float = math.nan) -> float:
     """Return the median of all values, or of the last few; the default without any."""
-    return statistics.median(list_measured(values)[-n_last:] or [default])
+    measured = list_measured(values)
+    if not measured:
+        return default
+    return statistics.median(measured[-n_last:])
 
 
 def measure_scatter(values: list[float], centre: float | None = None) -> float:
     """Return a robust standard deviation about a centre, by default the median; 0 for fewer than three values."""
-    if len(values) < MIN_BASELINE_EXPOSURES or (centre is None and min(values) == max(values)):
+    if len(values) < MIN_BASELINE_EXPOSURES:
         return 0.0
-    centre = statistics.median(values) if centre is None else centre
-    median_step: float = statistics.median(map(abs, map(sub, values[1:], values)))
-    return MAD_TO_SIGMA * max(statistics.median([abs(value - centre) for value in values]), median_step)
+    if centre is None:
+        centre = statistics.median(values)
+
+    median_deviation = statistics.median([abs(value - centre) for value in values])
+    median_step = statistics.median([abs(after - before) for before, after in pairwise(values)])
+    return MAD_TO_SIGMA * max(median_deviation, median_step)
 
 
 def measure_jitter(values: list[float]) -> float:
     """Return the scatter of single values that remains without a slow drift, from the steps between them."""
-    if len(steps := list(map(sub, values[1:], values))) < MIN_BASELINE_EXPOSURES:
+    steps = [after - before for before, after in pairwise(values)]
+    if len(steps) < MIN_BASELINE_EXPOSURES:
         return 0.0
-    trend: float = statistics.median(steps)
-    return MAD_TO_SIGMA * float(statistics.median([abs(step - trend) for step in steps])) / math.sqrt(2.0)
+
+    trend = statistics.median(steps)
+    step_scatter = MAD_TO_SIGMA * statistics.median([abs(step - trend) for step in steps])
+    return step_scatter / math.sqrt(2.0)
 
 
 def find_best_lasting(values: Array, *, min_width: float = 0.0) -> float:
@@ -88,12 +100,16 @@ def find_best_lasting(values: Array, *, min_width: float = 0.0) -> float:
     >>> find_best_lasting(np.array([1.0, 1.0, 1.0, *[9.0] * 50])), find_best_lasting(np.linspace(1.0, 9.0, 801)) < 1.1
     (1.0, True)
     """
-    series, n = list_measured(values) or [math.nan], N_LASTING_EXPOSURES
-    windows = np.sort(
-        np.array(series)[np.arange(max(len(series) - n, 0) + 1)[:, None] + np.arange(min(n, len(series)))]
-    )
-    best = float(windows[:, windows.shape[1] // 2].min())
-    ceiling = best + max(LASTING_WIDTH * measure_jitter(series), min_width)
+    series = list_measured(values)
+    if not series:
+        return math.nan
+
+    n_successive = min(N_LASTING_EXPOSURES, len(series))
+    windows = sliding_window_view(series, n_successive)
+    running_median = np.sort(windows)[:, n_successive // 2]
+
+    width = max(LASTING_WIDTH * measure_jitter(series), min_width)
+    ceiling = float(running_median.min()) + width
     return statistics.median_high([value for value in series if not value > ceiling])
 
 
@@ -110,9 +126,12 @@ def find_sharp_level(log_fwhms: list[float]) -> float:
     """
     ordered = sorted(log_fwhms)
     usual = statistics.median_low(ordered[:3])
-    while (median := statistics.median_low(ordered[: bisect(ordered, usual + math.log(MAX_GOOD_FWHM_RATIO))])) > usual:
+    while True:
+        n_good = bisect(ordered, usual + math.log(MAX_GOOD_FWHM_RATIO))
+        median = statistics.median_low(ordered[:n_good])
+        if not median > usual:
+            return usual
         usual = median
-    return usual
 
 
 def find_clear_level(dimming_mag: Array, error_mag: Array, *, latest_mag: float = math.nan) -> Baseline | None:
@@ -133,24 +152,37 @@ def find_clear_level(dimming_mag: Array, error_mag: Array, *, latest_mag: float 
     >>> find_clear_level(np.array([0.7, 0.71, 0.72, 0.0, 0.01, 0.7, 0.72]), np.zeros(7)).value
     0.71
     """
-    # Imprecise measurements are left out, because one may be far too bright. The accepted range grows with the noise.
-    if math.isnan(typical_error := find_quantile(error_mag, 0.5)):
+    typical_error = find_quantile(error_mag, 0.5)
+    if math.isnan(typical_error):
         return None
-    values = dimming_mag[error_mag <= max(2.0 * typical_error, CLEAR_WIDTH_MAG / 2)]
-    width, ordered = max(CLEAR_WIDTH_MAG, 3.0 * typical_error), sorted(list_measured(values))
-    gaps = [(bright, level) for bright, level in pairwise(ordered[: MAX_BRIGHT_OUTLIERS + 1]) if level > bright + width]
-    overruling = [level for bright, level in gaps if _is_outweighed(np.append(values, latest_mag), bright, width)]
-    brightest = max(overruling, default=ordered[0])
+
+    # Imprecise measurements are left out, because one may be far too bright. The accepted range grows with the noise.
+    precise = dimming_mag[error_mag <= max(2.0 * typical_error, CLEAR_WIDTH_MAG / 2)]
+    width = max(CLEAR_WIDTH_MAG, 3.0 * typical_error)
+    ordered = sorted(list_measured(precise))
+
+    brightest = ordered[0]
+    for brighter, fainter in pairwise(ordered[: MAX_BRIGHT_OUTLIERS + 1]):
+        is_gap = fainter > brighter + width
+        if is_gap and _is_outweighed(np.append(precise, latest_mag), brighter, width):
+            brightest = fainter
+
     clear = [value for value in ordered if brightest <= value <= brightest + width]
-    scatter = math.dist(clear, [statistics.fmean(clear)] * len(clear)) / math.sqrt(len(clear))
-    return Baseline(value=statistics.median(clear), scatter=scatter, n=len(clear))
+    return Baseline(value=statistics.median(clear), scatter=float(np.std(clear)), n=len(clear))
 
 
 def _is_outweighed(series: Array, bright: float, width: float) -> bool:
     """Return whether a steady level outweighs the values up to ``bright`` in a time series of dimmings."""
-    outliers, lows = np.flatnonzero(series <= bright), series[series > bright, None]
-    is_at_level = (lows <= series) & (series <= lows + width)
-    n_steady = is_at_level.sum(axis=1)
-    surrounds = is_at_level[:, : outliers[0]].any(axis=1) & is_at_level[:, outliers[-1] :].any(axis=1)
-    is_single_outweighed = len(outliers) == 1 and n_steady.max() > MIN_EXPOSURES_TO_OVERRULE
-    return bool(is_single_outweighed or (surrounds & (n_steady > len(outliers) + 1)).any())
+    outliers = np.flatnonzero(series <= bright)
+
+    # Each of the other values is tried as the bright end of a level, in a row of its own.
+    levels = series[series > bright, np.newaxis]
+    is_at_level = (levels <= series) & (series <= levels + width)
+    n_at_level = is_at_level.sum(axis=1)
+    if len(outliers) == 1 and n_at_level.max() > MIN_EXPOSURES_TO_OVERRULE:
+        return True
+
+    is_seen_before = is_at_level[:, : outliers[0]].any(axis=1)
+    is_seen_after = is_at_level[:, outliers[-1] :].any(axis=1)
+    is_majority = n_at_level > len(outliers) + 1
+    return bool((is_seen_before & is_seen_after & is_majority).any())

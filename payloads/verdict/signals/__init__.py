@@ -47,36 +47,55 @@ class Signals:
     """
 
     def __init__(self, features: Features, history: ExposureHistory, requirements: Requirements) -> None:
-        night, self.thresholds = Night(features, history), requirements.thresholds
-        self.features, self.setup = night.features, features.setup
+        night = Night(features, history)
+        self.features = night.features
+        self.setup = features.setup
+
         purpose = RequirementContext(**{name: getattr(self.setup, name) for name in RequirementContext.model_fields})
         self.requirements = requirements.select(purpose, exposure_limits=self.setup.limits)
+        self.thresholds = requirements.thresholds
         on_fwhm = self.requirements.get(LimitedQuantity.IMAGE_QUALITY)
+
         self.usual = UsualValues(night, self.thresholds)
         self.sky = SkySignals(night, self.usual)
         self.field = FieldSignals(night, self.usual, self.sky, self.thresholds)
         self.light = LightSignals(night, self.sky, self.field, self.thresholds)
         self.focus = FocusSignals(night, on_fwhm)
         self.blur = BlurSignals(night, self.usual, self.field, self.focus, on_fwhm)
-        on_shape = self.requirements.get(LimitedQuantity.ELLIPTICITY)
-        is_any_shape_allowed = on_shape and on_shape.limit is None and (on_shape.programs or on_shape.targets)
-        self.is_motion_declared = self.setup.is_moving_target or bool(is_any_shape_allowed)
+
+        self.is_motion_declared = self.setup.is_moving_target or self._is_any_shape_allowed()
         self.factors = self._measure_factors()
-        declared = [name for name, entry in self.requirements.items() if entry.is_declared]
-        self.excused = {factor for factor in Factor if factor.limited_by in declared}
-        self.excused |= {Factor.BLUR, Factor.CORE} if self.is_motion_declared else set()
+        self.excused = self._find_excused_factors()
         self.effective_time = math.prod(value for factor, value in self.factors.items() if factor not in self.excused)
-        self.counts = CountSignals(night, excused_factor=math.prod(self.factors[factor] for factor in self.excused))
+
+        excused_factor = math.prod(self.factors[factor] for factor in self.excused)
+        self.counts = CountSignals(night, excused_factor=excused_factor)
+
+    def _is_any_shape_allowed(self) -> bool:
+        """Return whether the limit on the ellipticity is lifted for this program or target."""
+        on_shape = self.requirements.get(LimitedQuantity.ELLIPTICITY)
+        if on_shape is None or on_shape.limit is not None:
+            return False
+        return bool(on_shape.programs or on_shape.targets)
+
+    def _find_excused_factors(self) -> set[Factor]:
+        declared = [name for name, entry in self.requirements.items() if entry.is_declared]
+        excused = {factor for factor in Factor if factor.limited_by in declared}
+        if self.is_motion_declared:
+            excused |= {Factor.BLUR, Factor.CORE}
+        return excused
 
     def _measure_factors(self) -> dict[Factor, float]:
         extinction = self.light.uniform_extinction
         regional_loss = sum(region.loss.value for region in self.field.regions.values())
+        unshadowed = (1.0 - self.sky.shadow.deficit) ** 2
+
         factors = {
             Factor.TRANSPARENCY: 10.0 ** (-0.8 * extinction.value) if extinction else 1.0,
             Factor.BLUR: 1.0 if self.features.has_doubtful_psf else self.blur.ratio**-2,
             Factor.CORE: (1.0 - measure_displaced_fraction(self.features)) ** 2,
             Factor.SKY: self.sky.sky_factor,
             Factor.NOISE: self.sky.noise_factor,
-            Factor.AREA: self.field.working_fraction * min(1.0 - regional_loss, (1.0 - self.sky.shadow[0]) ** 2),
+            Factor.AREA: self.field.working_fraction * min(1.0 - regional_loss, unshadowed),
         }
         return {factor: max(min(1.0, value), 0.0) for factor, value in factors.items()}

@@ -14,6 +14,7 @@ from payloads.verdict.estimators import (
     MAX_GOOD_FWHM_RATIO,
     MIN_BASELINE_EXPOSURES,
     N_LASTING_EXPOSURES,
+    Array,
     Baseline,
     find_median,
     find_quantile,
@@ -66,31 +67,47 @@ class BlurSignals:
         focus: FocusSignals,
         requirement: Requirement | None,
     ) -> None:
-        self._night, self._usual, self._focus, self._psf = night, usual, focus, night.features.psf
-        self._setup, self.fwhm = night.features.setup, night.own(night.table.fwhm)
+        self._night = night
+        self._usual = usual
+        self._focus = focus
+        self._psf = night.features.psf
+        self._setup = night.features.setup
+        self.fwhm = night.own(night.table.fwhm)
+
         self.has_limit = requirement is not None
-        self.limit = ((requirement and requirement.limit) or math.inf) / self._setup.zenith_factor
-        self.budget: BlurBudget | None = self._psf.budget if self._psf else None
-        if self.budget and self.budget.is_fit_suspect and RegionKind.BLURRED in field.regions:
-            has_donuts = self.budget.focus_offset is not None and self.budget.focus_offset.is_from_donuts
-            misled = ("tilt", "aberrations") if has_donuts else ("tilt", "aberrations", "focus")
-            self.budget = self.budget.model_copy(update=dict.fromkeys(misled))
+        self.limit = math.inf
+        if requirement and requirement.limit:
+            self.limit = requirement.limit / self._setup.zenith_factor
+
+        self.budget = self._read_budget(field)
         self.is_fitted = self.budget is not None and self.budget.is_fitted
 
+    def _read_budget(self, field: FieldSignals) -> BlurBudget | None:
+        budget = self._psf.budget if self._psf else None
+        if budget is None or not (budget.is_fit_suspect and RegionKind.BLURRED in field.regions):
+            return budget
+
+        misled = ["tilt", "aberrations"]
+        if budget.focus_offset is None or not budget.focus_offset.is_from_donuts:
+            misled.append("focus")
+        return budget.model_copy(update=dict.fromkeys(misled))
+
     def _read_usual(self, quantity: BaselineQuantity) -> float:
-        return math.exp(usual.value) if (usual := self._usual.long_term(quantity)) else math.nan
+        usual = self._usual.long_term(quantity)
+        return math.exp(usual.value) if usual else math.nan
 
     @cached_property
     def expected_fwhm(self) -> Baseline | None:
         """The usual FWHM, raised for the airmass and the wavelength; for a steady defocus, that of its series."""
         if self._focus.n_steady:
             return Baseline(value=self._focus.steady_fwhm, scatter=0.0, n=self._focus.n_steady)
+
         delivered = self._usual.long_term(BaselineQuantity.LOG_FWHM)
         if delivered is None or (self._focus.is_declared and is_out_of_focus(self._night.features)):
             return None
-        value = max(
-            math.exp(delivered.value), self._read_usual(BaselineQuantity.LOG_ZENITH_FWHM) / self._setup.zenith_factor
-        )
+
+        at_this_airmass = self._read_usual(BaselineQuantity.LOG_ZENITH_FWHM) / self._setup.zenith_factor
+        value = max(math.exp(delivered.value), at_this_airmass)
         return Baseline(value=value, scatter=value * delivered.scatter, n=delivered.n)
 
     @property
@@ -120,36 +137,45 @@ class BlurSignals:
         """
         if not self.is_fitted:
             return 0.0
-        deviations = list(
-            map(self._usual.deviation, (BaselineQuantity.MOTION, BaselineQuantity.TILT, BaselineQuantity.ABERRATIONS))
-        )
+
+        terms = (BaselineQuantity.MOTION, BaselineQuantity.TILT, BaselineQuantity.ABERRATIONS)
+        deviations = [self._usual.deviation(term) for term in terms]
         if any(deviation.n < MIN_EXPOSURES_FOR_RESIDUALS for deviation in deviations):
             return MAX_ORDINARY_CHANGE
-        return min(
-            ORDINARY_CHANGE_FACTOR * sum(max(deviation.usual, 0.0) for deviation in deviations), MAX_ORDINARY_CHANGE
-        )
+
+        usual_sum = sum(max(deviation.usual, 0.0) for deviation in deviations)
+        return min(ORDINARY_CHANGE_FACTOR * usual_sum, MAX_ORDINARY_CHANGE)
 
     def measure_excess(self, quantity: BaselineQuantity, blur: Estimate) -> float | None:
         """Return the fraction of the PSF's area that a contribution has added to the usual one; None if it is ordinary."""
-        # The fit has already tested its contributions against their errors.
-        fraction = self.budget.fraction(blur) if self.budget and not self.is_fitted else 0.0
-        deviation = self._usual.deviation(quantity, error=2 * fraction * blur.error / max(blur.value, 1e-6))
-        is_unusual = deviation.is_significant and deviation.excess > self.ordinary_change
-        return deviation.excess / (1.0 - deviation.usual) if is_unusual else None
+        error = 0.0
+        if self.budget and not self.is_fitted:  # A fit has already tested its contributions against their errors.
+            error = 2 * self.budget.fraction(blur) * blur.error / max(blur.value, 1e-6)
+
+        deviation = self._usual.deviation(quantity, error=error)
+        if deviation.is_significant and deviation.excess > self.ordinary_change:
+            return deviation.excess / (1.0 - deviation.usual)
+        return None
+
+    def _read_last(self, column: Array, n_exposures: int) -> Array:
+        """Return the values of the night's last valid exposures before this one, in any filter."""
+        peers = self._night.peers
+        return column[peers.tonight & peers.earlier & self._night.table.is_valid][-n_exposures:]
 
     def is_elongation_persistent(self, *, is_significant: bool) -> bool:
         """Return whether the last two exposures were elongated too, in any filter."""
-        table, peers, motion = self._night.table, self._night.peers, self._usual.deviation(BaselineQuantity.MOTION)
-        previous = table.motion_fraction[peers.tonight & peers.earlier & table.is_valid][-2:]
+        motion = self._usual.deviation(BaselineQuantity.MOTION)
         is_notable = is_significant or motion.value > BaselineQuantity.MOTION.value.maximum
-        return is_notable and int(np.count_nonzero(np.nan_to_num(previous) > motion.usual + motion.excess / 2)) == 2
+
+        previous = np.nan_to_num(self._read_last(self._night.table.motion_fraction, 2))
+        n_elongated = int(np.count_nonzero(previous > motion.usual + motion.excess / 2))
+        return is_notable and n_elongated == 2
 
     @property
     def is_lasting_with_active_optics(self) -> bool:
         """Whether recent stars were about as wide, although a hexapod keeps the focus."""
-        table, peers = self._night.table, self._night.peers
-        recent = table.fwhm[peers.tonight & peers.earlier & table.is_valid][-N_RECENT_EXPOSURES:]
-        return self._setup.has_hexapod and find_quantile(recent, 1.0) > (1.0 - SEEING_STEP) * self.fwhm
+        widest = find_quantile(self._read_last(self._night.table.fwhm, N_RECENT_EXPOSURES), 1.0)
+        return self._setup.has_hexapod and widest > (1.0 - SEEING_STEP) * self.fwhm
 
     @cached_property
     def growth(self) -> Deviation:
@@ -160,18 +186,26 @@ class BlurSignals:
         """
         if self._psf is None or self.budget is None:
             return Deviation()
-        quantities = (BaselineQuantity.LOG_REMAINDER, BaselineQuantity.LOG_ZENITH_REMAINDER)
+
         error = self._psf.fwhm_arcsec.error / self.fwhm
-        growth = min((self._usual.deviation(quantity, error=error) for quantity in quantities), key=attrgetter("sigma"))
+        delivered = self._usual.deviation(BaselineQuantity.LOG_REMAINDER, error=error)
+        at_zenith = self._usual.deviation(BaselineQuantity.LOG_ZENITH_REMAINDER, error=error)
+        over_night = min(delivered, at_zenith, key=attrgetter("sigma"))
+
         series = np.log(list_measured(self._night.table.remainder[self._night.peers.recent]))
         if self.is_fitted or len(series) < 2:
-            return growth
-        predictions = np.array(
-            [find_median(series[:end], n_last=MIN_BASELINE_EXPOSURES) for end in range(1, len(series) + 1)]
-        )
-        scatter = max(MAD_TO_SIGMA * find_median(np.abs(series[1:] - predictions[:-1])), MIN_JUMP_SCATTER)
-        jump = self._usual.compare(math.log(self._night.own(self._night.table.remainder)), predictions[-1], scatter)
-        return max(growth, jump._replace(is_from_series=True), key=attrgetter("sigma"))
+            return over_night
+        return max(over_night, self._measure_jump(series), key=attrgetter("sigma"))
+
+    def _measure_jump(self, series: Array) -> Deviation:
+        """Return how the unexplained log FWHM differs from the running median of the series before it."""
+        ends = range(1, len(series) + 1)
+        running_median = np.array([find_median(series[:end], n_last=MIN_BASELINE_EXPOSURES) for end in ends])
+        earlier_jumps = series[1:] - running_median[:-1]
+        scatter = max(MAD_TO_SIGMA * find_median(np.abs(earlier_jumps)), MIN_JUMP_SCATTER)
+
+        value = math.log(self._night.own(self._night.table.remainder))
+        return self._usual.compare(value, running_median[-1], scatter)._replace(is_from_series=True)
 
     @property
     def ratio(self) -> float:
@@ -181,23 +215,28 @@ class BlurSignals:
     @property
     def added_blur(self) -> float:
         """The blur that the `growth` has added to the FWHM, in quadrature."""
-        return self._night.own(self._night.table.remainder) * math.sqrt(
-            max(1.0 - math.exp(-2.0 * self.growth.excess), 0.0)
-        )
+        added_fraction = max(1.0 - math.exp(-2.0 * self.growth.excess), 0.0)
+        return self._night.own(self._night.table.remainder) * math.sqrt(added_fraction)
 
     @property
     def drift_start(self) -> datetime | None:
         """When a slow growth beyond a good FWHM began; None without one. The fit of the optics measures the focus itself."""
         is_wide = self.ratio >= MAX_GOOD_FWHM_RATIO and self.growth.excess >= math.log(MAX_GOOD_FWHM_RATIO) / 2
-        return self._focus.find_drift_start(self.fwhm / self.ratio) if is_wide and not self.is_fitted else None
+        if self.is_fitted or not is_wide:
+            return None
+        return self._focus.find_drift_start(self.fwhm / self.ratio)
 
     @cached_property
     def is_seeing_confirmed(self) -> bool:
         """Whether a seeing monitor accounts for the unexplained FWHM, or for its growth."""
-        if (monitor := self._setup.monitor_arcsec) is None or self.budget is None:
+        monitor = self._setup.monitor_arcsec
+        if monitor is None or self.budget is None:
             return False
-        monitor_growth = math.log(monitor / find_median(self._night.table.monitor[self._night.peers.comparable]))
-        return monitor_growth > self.growth.excess / 2 or monitor > (1.0 - MONITOR_ERROR) * self.budget.remainder.value
+
+        usual_monitor = find_median(self._night.table.monitor[self._night.peers.comparable])
+        explains_growth = math.log(monitor / usual_monitor) > self.growth.excess / 2
+        explains_fwhm = monitor > (1.0 - MONITOR_ERROR) * self.budget.remainder.value
+        return explains_growth or explains_fwhm
 
     @property
     def flattening(self) -> Deviation:
@@ -205,15 +244,22 @@ class BlurSignals:
 
         Exposures of one field have the same stars and the same background, so their kurtosis scatters less.
         """
-        if (kurtosis := read_round_kurtosis(self._psf)) is None:
+        kurtosis = read_round_kurtosis(self._psf)
+        if kurtosis is None:
             return Deviation()
-        table, over_night = self._night.table, self._usual.deviation(BaselineQuantity.KURTOSIS, error=kurtosis.error)
+        over_night = self._usual.deviation(BaselineQuantity.KURTOSIS, error=kurtosis.error)
+
+        table = self._night.table
         rows = self._night.peers.recent & (table.round_kurtosis > 0)
-        if len(values := table.round_kurtosis[rows]) < N_LASTING_EXPOSURES:
+        series = table.round_kurtosis[rows]
+        if len(series) < N_LASTING_EXPOSURES:
             return over_night
-        usual = find_median(values)
-        scatter = inflate_scatter(MAD_TO_SIGMA * find_median(np.abs(values - usual)), len(values))
+
+        usual = find_median(series)
+        scatter = inflate_scatter(MAD_TO_SIGMA * find_median(np.abs(series - usual)), len(series))
         scatter = max(scatter, BaselineQuantity.KURTOSIS.value.min_scatter)
         seeing_error = KURTOSIS_SEEING_ERROR * math.log(self.fwhm / find_median(table.fwhm[rows]))
         error = math.hypot(scatter, SERIES_ERROR_FRACTION * kurtosis.error, seeing_error)
-        return min(over_night, self._usual.compare(kurtosis.value, usual, error), key=attrgetter("sigma"))
+
+        within_series = self._usual.compare(kurtosis.value, usual, error)
+        return min(over_night, within_series, key=attrgetter("sigma"))

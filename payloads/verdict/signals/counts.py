@@ -16,7 +16,7 @@ from payloads.verdict.features.models import CATALOGUE_SYSTEM, Sources
 from payloads.verdict.peers import Night
 from payloads.verdict.signals.expected_background import predict_from_rows
 from payloads.verdict.star_shapes import has_rings
-from payloads.verdict.table import FEW_SOURCES, LOST_STAR_FRACTION, MIN_USUAL_STARS
+from payloads.verdict.table import FEW_SOURCES, LOST_STAR_FRACTION, MIN_USUAL_STARS, Mask
 
 MIN_EXPECTED_STARS = 8
 """Number of stars that an exposure must be expected to show before their absence is a fault."""
@@ -45,14 +45,17 @@ class CountSignals:
     """
 
     def __init__(self, night: Night, *, excused_factor: float) -> None:
-        self._night, self._excused_factor, features, peers = night, excused_factor, night.features, night.peers
-        self._sources, electronics = features.sources or Sources(n_sources=0, n_stars=0), features.electronics
+        self._night = night
+        self._excused_factor = excused_factor
+        self._sources = night.features.sources or Sources(n_sources=0, n_stars=0)
+        self._similar = night.peers.comparable & night.peers.similar_length
+
+        electronics = night.features.electronics
         n_ccds = electronics.n_results + electronics.n_pending + len(electronics.missing)
         self.has_enough_ccds = electronics.n_results >= MIN_RESULT_FRACTION * n_ccds
-        self.is_starless = night.own(night.table.n_stars) < max(1.0, electronics.n_results / 10) and not has_rings(
-            features
-        )
-        self._similar = peers.comparable & peers.similar_length
+
+        min_stars = max(1.0, electronics.n_results / 10)
+        self.is_starless = night.own(night.table.n_stars) < min_stars and not has_rings(night.features)
         self.has_lost_light = night.has_lost_light
 
     @cached_property
@@ -65,10 +68,14 @@ class CountSignals:
     @cached_property
     def are_stars_expected(self) -> bool:
         """Whether the exposure must show stars: they are known here, or every recent field of this depth had many."""
-        night, table = self._night, self._night.table
+        night = self._night
+        table = self._night.table
+        if night.features.setup.is_defocused:
+            return False
+
         # However few they are, stars that were found again and again are real.
         n_recognised = np.count_nonzero(self._similar & night.peers.same_field & (table.is_recognised == 1))
-        return not night.features.setup.is_defocused and (
+        return (
             self._sources.n_known >= MIN_EXPECTED_STARS
             or self.n_usual >= MIN_USUAL_STARS
             or night.own(table.dark_level_e) > MIN_DEEP_SKY_E
@@ -85,45 +92,59 @@ class CountSignals:
     @property
     def source_ratio(self) -> float:
         """The number of all detections, relative to the recent exposures that had stars; NaN if the light is lost."""
-        if self.has_lost_light:
-            return math.nan
         table = self._night.table
-        return self._sources.n_sources / (
-            find_median(table.n_sources[self._night.peers.recent & (table.n_stars > 0)]) or math.nan
-        )
+        n_recent = find_median(table.n_sources[self._night.peers.recent & (table.n_stars > 0)])
+        if self.has_lost_light or n_recent == 0:
+            return math.nan
+        return self._sources.n_sources / n_recent
 
     @property
     def has_lost_most_stars(self) -> bool:
         """Whether most stars of the field are gone, beyond those that the expected and the excused losses hide."""
-        night, table, sources = self._night, self._night.table, self._sources
-        is_same_field = sources.is_recognised or night.features.setup.ra_deg is not None
-        n_ccds = night.own(table.n_ccds)
+        night = self._night
+        table = night.table
+        is_field_known = self._sources.is_recognised or night.features.setup.ra_deg is not None
+        if night.features.sources is None or not is_field_known:
+            return False
+
+        n_found = self._sources.n_star_like
         rows = night.peers.repeats & (table.fwhm * night.own(table.fwhm * table.noise_e) > 0)
-        if not (
-            is_same_field
-            and sources.n_star_like < LOST_STAR_FRACTION * n_ccds * find_quantile(table.n_star_like[rows], 1.0)
-        ):
+        n_at_most = night.own(table.n_ccds) * find_quantile(table.n_star_like[rows], 1.0)
+        if not n_found < LOST_STAR_FRACTION * n_at_most:
             return False
-        n_per_ccd = (
-            table.n_star_like / table.n_ccds * np.minimum(table.noise_e / np.sqrt(predict_from_rows(night)[1]), 1.0)
-        )
-        if night.features.sources is None or len(list_measured(n_per_ccd[rows])) < MIN_BASELINE_EXPOSURES:
-            return False
-        # The number of stars grows roughly with the square root of the effective exposure time.
-        n_expected = -find_best_lasting(-n_per_ccd[rows]) * n_ccds * math.sqrt(self._excused_factor)
-        return sources.n_star_like < min(
-            LOST_STAR_FRACTION * n_expected, n_expected - MIN_LOST_STAR_SIGMA * math.sqrt(n_expected)
-        )
+
+        n_expected = self._predict_star_count(rows)
+        is_significant = n_found < n_expected - MIN_LOST_STAR_SIGMA * math.sqrt(n_expected)
+        return is_significant and n_found < LOST_STAR_FRACTION * n_expected
+
+    def _predict_star_count(self, rows: Mask) -> float:
+        """Return the number of stars that the best of some rows predict; NaN if they are too few.
+
+        The number of stars grows roughly with the square root of the effective exposure time.
+        """
+        table = self._night.table
+        expected_noise_e = np.sqrt(predict_from_rows(self._night).variance)
+        visible_fraction = np.minimum(table.noise_e / expected_noise_e, 1.0)
+        n_per_ccd = (table.n_star_like / table.n_ccds * visible_fraction)[rows]
+        if len(list_measured(n_per_ccd)) < MIN_BASELINE_EXPOSURES:
+            return math.nan
+
+        best_per_ccd = -find_best_lasting(-n_per_ccd)
+        return best_per_ccd * self._night.own(table.n_ccds) * math.sqrt(self._excused_factor)
 
     @property
     def has_too_few_to_recognise(self) -> bool:
         """Whether far fewer stars are left than earlier exposures had, or than in those that matched the catalogue."""
-        table, sources = self._night.table, self._sources
+        table = self._night.table
+        sources = self._sources
         n_expected = min(sources.n_known, self.n_usual)
         if n_expected >= MIN_EXPECTED_STARS and sources.n_stars < min(FEW_SOURCES, LOST_STAR_FRACTION * n_expected):
             return True
-        fractions = (table.n_star_like / table.n_known)[self._similar & (table.system == CATALOGUE_SYSTEM)]
+
+        matched = self._similar & (table.system == CATALOGUE_SYSTEM)
+        fractions = (table.n_star_like / table.n_known)[matched]
         if self._night.features.photometry is not None or len(list_measured(fractions)) < MIN_BASELINE_EXPOSURES:
             return False
+
         n_expected = find_median(fractions) * sources.n_known
         return n_expected >= 3 * MIN_EXPECTED_STARS and sources.n_star_like < UNMATCHED_STAR_FRACTION * n_expected

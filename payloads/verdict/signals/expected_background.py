@@ -6,6 +6,7 @@ airmass, a longer exposure, another field, and slow changes of the sky.
 
 import math
 from itertools import product
+from typing import Generic, NamedTuple, TypeVar
 
 import numpy as np
 
@@ -29,6 +30,17 @@ MIN_NOISE_E = 3.0
 """Minimum true noise of a pixel [electron]. It limits how much variance a rise of the level adds, whatever the gain is."""
 
 
+Value = TypeVar("Value", float, Array)
+
+
+class Prediction(NamedTuple, Generic[Value]):
+    """The level and the variance of a background, and its variance at the exposure's own level."""
+
+    level_e: Value
+    variance: Value
+    variance_at_level: Value
+
+
 def find_growth(value: float | Array, other: float | Array) -> Array:
     """Return the ratio of two positive quantities; 1 where it is smaller, or unknown."""
     return np.asarray(np.fmax(value / other, 1.0))
@@ -37,50 +49,79 @@ def find_growth(value: float | Array, other: float | Array) -> Array:
 def predict_variance_at_level(night: Night) -> Array:
     """Return the largest variance that the exposure's level explains, given the background of each row."""
     table = night.table
+    includes_bias = table.includes_offset == 1
+
     # A bias drifts during a night, so a level that includes one has risen at least as far as since the last exposures.
     recent_e = find_median(table.level_e[night.peers.recent], n_last=MIN_BASELINE_EXPOSURES)
-    level_e = np.where(table.includes_offset == 1, np.fmin(table.level_e, recent_e), table.level_e)
-    variance, rise = table.noise_e**2, np.maximum(night.own(table.level_e) - level_e, 0.0)
-    slope = np.where(table.includes_offset == 1, find_growth(table.noise_e, MIN_NOISE_E), 1.0)
-    # Errors of the flat grow with the square of the level.
-    return np.asarray(np.fmax(variance * (1.0 + rise / table.sky_e) ** 2, variance + rise * slope))
+    level_e = np.where(includes_bias, np.fmin(table.level_e, recent_e), table.level_e)
+    rise_e = np.maximum(night.own(table.level_e) - level_e, 0.0)
+
+    variance = table.noise_e**2
+    slope = np.where(includes_bias, find_growth(table.noise_e, MIN_NOISE_E), 1.0)
+    with_photon_noise = variance + rise_e * slope
+    with_flat_errors = variance * (1.0 + rise_e / table.sky_e) ** 2
+    return np.asarray(np.fmax(with_flat_errors, with_photon_noise))
 
 
-def predict_from_rows(night: Night) -> tuple[Array, Array, Array]:
-    """Return the level, the variance and the variance at the exposure's own level that each row of this field predicts."""
-    table, own = night.table, night.own
-    longer = find_growth(own(table.exposure_time_s), table.exposure_time_s)
-    hours = np.nan_to_num(np.abs(table.begin_s - own(table.begin_s)) / 3600.0, nan=1.0)
-    hourly = np.where(table.moon_ratio * own(table.moon_ratio) > 0, HOURLY_SKY_GROWTH, HOURLY_GROWTH_WITHOUT_MOON)
-    brighter = find_growth(own(table.moon_ratio), table.moon_ratio) ** MOON_EXPONENT
-    brighter *= find_growth(own(table.airmass), table.airmass) * hourly ** np.minimum(hours, 24.0)
-    # Warm pixels add a variance that grows with the square of the time. Faint stars add more if they are sharper.
-    noisier = (longer * find_growth(table.fwhm, own(table.fwhm))) ** 2
-    at_level = noisier * predict_variance_at_level(night)
+def _allow_sky_growth(night: Night) -> Array:
+    """Return the factor by which the moon, the airmass and the passing time may have brightened the sky of each row."""
+    table = night.table
+    from_moon = find_growth(night.own(table.moon_ratio), table.moon_ratio) ** MOON_EXPONENT
+    from_airmass = find_growth(night.own(table.airmass), table.airmass)
+
+    hours = np.nan_to_num(np.abs(table.begin_s - night.own(table.begin_s)) / 3600.0, nan=1.0)
+    is_moon_known = table.moon_ratio * night.own(table.moon_ratio) > 0
+    hourly = np.where(is_moon_known, HOURLY_SKY_GROWTH, HOURLY_GROWTH_WITHOUT_MOON)
+    from_time = hourly ** np.minimum(hours, 24.0)
+    return np.asarray(from_moon * (from_airmass * from_time))
+
+
+def predict_from_rows(night: Night) -> Prediction[Array]:
+    """Return the background that each row of this field predicts."""
+    table = night.table
+    longer = find_growth(night.own(table.exposure_time_s), table.exposure_time_s)
+    brighter = _allow_sky_growth(night)
     level_e = longer * brighter * np.maximum(table.level_e, table.noise_e)
-    return level_e, np.minimum(noisier * brighter * table.noise_e**2, at_level), at_level
+
+    # Warm pixels add a variance that grows with the square of the time. Faint stars add more if they are sharper.
+    sharper = find_growth(table.fwhm, night.own(table.fwhm))
+    noisier = (longer * sharper) ** 2
+    variance_at_level = noisier * predict_variance_at_level(night)
+    variance = np.minimum(noisier * brighter * table.noise_e**2, variance_at_level)
+    return Prediction(level_e, variance, variance_at_level)
 
 
-def predict_background(night: Night, calibs: Mask) -> tuple[float, float, float]:
+def predict_background(night: Night, calibs: Mask) -> Prediction[float]:
     """Return the highest values of `predict_from_rows` that are no fault; NaN if no exposure with intact stars has any.
 
     Only the rows ``calibs``, whose calibs are comparable, count.
     """
-    table, peers = night.table, night.peers
+    table = night.table
+    peers = night.peers
     rows = peers.comparable & calibs & peers.undimmed & (table.is_damaged == 0)
     rows &= table.fwhm * table.noise_e * night.own(table.noise_e) > 0
     if not rows.any():
-        return math.nan, math.nan, math.nan
-    crowding = find_growth(night.own(table.n_star_like), np.where(table.n_star_like > 0, table.n_star_like, math.nan))
+        return Prediction(math.nan, math.nan, math.nan)
+
+    n_stars = np.where(table.n_star_like > 0, table.n_star_like, math.nan)
+    crowding = find_growth(night.own(table.n_star_like), n_stars)
     allowance = np.where(peers.same_field, 1.0, OTHER_FIELD_RATIO * crowding)
+
     # Each kind of exposure has its own allowances, so the loose predictions of one must not outvote those of another.
     kinds = product((peers.same_field, ~peers.same_field), (peers.similar_length, ~peers.similar_length))
-    groups = [group for field, length in kinds if (group := rows & field & length).any()]
-
-    def predict(column: Array, *further_groups: Mask) -> float:
-        return min(find_best_lasting((allowance * column)[group]) for group in (*groups, *further_groups))
+    by_kind = [rows & field & length for field, length in kinds]
 
     # The last exposures need the smallest allowances for a change of the sky.
-    recent = [rows & peers.recent] if np.count_nonzero(rows & peers.recent) >= N_LASTING_EXPOSURES else []
-    level_e, variance, at_level = predict_from_rows(night)
-    return predict(level_e, *recent), predict(variance, *recent), predict(at_level)
+    with_recent = by_kind.copy()
+    if np.count_nonzero(rows & peers.recent) >= N_LASTING_EXPOSURES:
+        with_recent.append(rows & peers.recent)
+
+    def find_lowest(column: Array, groups: list[Mask]) -> float:
+        return min(find_best_lasting((allowance * column)[group]) for group in groups if group.any())
+
+    predicted = predict_from_rows(night)
+    return Prediction(
+        level_e=find_lowest(predicted.level_e, with_recent),
+        variance=find_lowest(predicted.variance, with_recent),
+        variance_at_level=find_lowest(predicted.variance_at_level, by_kind),
+    )

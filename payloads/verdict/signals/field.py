@@ -2,6 +2,8 @@
 
 from functools import cached_property
 
+import numpy as np
+
 from payloads.verdict.baselines import BaselineQuantity
 from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES, N_LASTING_EXPOSURES
 from payloads.verdict.features.models import Region, RegionKind
@@ -29,29 +31,48 @@ class FieldSignals:
     """
 
     def __init__(self, night: Night, usual: UsualValues, sky: SkySignals, thresholds: Thresholds) -> None:
-        self._night, self._usual, self._sky, self._thresholds = night, usual, sky, thresholds
-        regions, electronics = night.features.regions, night.features.electronics
+        self._night = night
+        self._usual = usual
+        self._sky = sky
+        self._thresholds = thresholds
+
+        regions = night.features.regions
         self.regions = {kind: region for kind, region in regions.items() if self._is_abnormal(kind, region)}
         self.is_even = self.regions.keys() <= {RegionKind.STREAK}
+
         self.faulty_amplifiers = {fault: self._find_faulty(fault) for fault in ("dead", "noisy", "unstable")}
-        faulty_fraction = min(sum(map(len, self.faulty_amplifiers.values())) / max(electronics.n_amplifiers, 1), 1.0)
-        n_lost = len(electronics.missing) + faulty_fraction * electronics.n_results
-        self.working_fraction = 1.0 - n_lost / max(electronics.n_expected, 1)
+        self.working_fraction = self._measure_working_fraction()
+
+    def _measure_working_fraction(self) -> float:
+        electronics = self._night.features.electronics
+        n_faulty = sum(map(len, self.faulty_amplifiers.values()))
+        faulty_fraction = min(n_faulty / max(electronics.n_amplifiers, 1), 1.0)
+        n_lost_ccds = len(electronics.missing) + faulty_fraction * electronics.n_results
+        return 1.0 - n_lost_ccds / max(electronics.n_expected, 1)
 
     def _is_abnormal(self, kind: RegionKind, region: Region) -> bool:
         if kind is RegionKind.STREAK:
             return True
+
         deviation = self._usual.deviation(BaselineQuantity[kind.name], error=region.loss.error)
         # A loss that is measured on stars varies with the seeing, so a small one is not reported.
-        if not deviation.is_significant or (region.loss.error and deviation.excess < self._thresholds.min_loss):
+        may_be_seeing = region.loss.error > 0 and deviation.excess < self._thresholds.min_loss
+        if not deviation.is_significant or may_be_seeing:
             return False
+
         if kind is RegionKind.BLURRED:  # Unknown optics may always be blurred at the edge, so a baseline is needed.
             return deviation.n > 0 or has_optical_design(self._night.features.setup.camera)
+        if kind is RegionKind.SHADOW:  # The sky around an extended target looks like a shadow, but does not change.
+            return self._sky.uneven_change is None or self._sky.uneven_change.is_darker
+        return kind is not RegionKind.GLOW or self._is_stray_light(region)
+
+    def _is_stray_light(self, glow: Region) -> bool:
+        if self._sky.uneven_change is not None:
+            return self._sky.uneven_change.is_brighter
+
         # In a new field, extra light may be the target itself, unless it is too large and the dark sky is known.
-        is_large = region.loss.value > MAX_TARGET_LOSS and len(region.detectors) > MAX_TARGET_DETECTORS
-        is_brighter, is_darker = self._sky.uneven_change or (is_large and self._sky.is_dark_sky_known, True)
-        # The sky around an extended target looks like a shadow, but does not change.
-        return {RegionKind.GLOW: is_brighter, RegionKind.SHADOW: is_darker}.get(kind, True)
+        is_large = glow.loss.value > MAX_TARGET_LOSS and len(glow.detectors) > MAX_TARGET_DETECTORS
+        return is_large and self._sky.is_dark_sky_known
 
     @property
     def unlit_regions(self) -> list[RegionKind]:
@@ -60,7 +81,10 @@ class FieldSignals:
         The edge of a cloud crosses a small field within seconds, so a shadow is more likely.
         """
         kinds: list[RegionKind] = [kind for kind in (RegionKind.DIMMED, RegionKind.STARLESS) if kind in self.regions]
-        return kinds if not self._sky.can_show_shadow and any(self.regions[kind].place for kind in kinds) else []
+        is_in_one_part = any(self.regions[kind].place for kind in kinds)
+        if self._sky.can_show_shadow or not is_in_one_part:
+            return []
+        return kinds
 
     def _find_faulty(self, fault: str) -> tuple[str, ...]:
         """If the nominal read noises are guesses, an amplifier is noisy or unstable only if it was normal at first."""
@@ -68,20 +92,25 @@ class FieldSignals:
         names: tuple[str, ...] = getattr(electronics, fault)
         if not names or fault == "dead" or not electronics.is_nominal_guessed:
             return names
+
         first = self._night.table.select(self._night.peers.comparable)[:N_LASTING_EXPOSURES]
+        if len(first) < MIN_BASELINE_EXPOSURES:
+            return ()
         known = {name for record in first for name in getattr(record.electronics, fault)}
-        return tuple(name for name in names if name not in known) if len(first) >= MIN_BASELINE_EXPOSURES else ()
+        return tuple(name for name in names if name not in known)
 
     @cached_property
     def known_faulty_amplifiers(self) -> frozenset[str]:
         """The amplifiers that were faulty in the previous night, or without one in all of this night's first exposures."""
-        if nights := self._night.earlier_nights:
-            return frozenset(
-                name for night in nights if night.day_obs == nights[-1].day_obs for name in night.faulty_amplifiers
-            )
+        nights = self._night.earlier_nights
+        if nights:
+            previous = [night for night in nights if night.day_obs == nights[-1].day_obs]
+            return frozenset(name for night in previous for name in night.faulty_amplifiers)
+
         first = self._night.table.select(self._night.peers.tonight)[:N_LASTING_EXPOSURES]
-        faults = [frozenset(record.electronics.faulty) for record in first]
-        return frozenset.intersection(*faults) if len(first) == N_LASTING_EXPOSURES else frozenset()
+        if len(first) < N_LASTING_EXPOSURES:
+            return frozenset()
+        return frozenset.intersection(*(frozenset(record.electronics.faulty) for record in first))
 
     @property
     def usable_fraction(self) -> float | None:
@@ -89,14 +118,19 @@ class FieldSignals:
         electronics = self._night.features.electronics
         if not electronics.n_expected or not electronics.has_details:
             return None
-        unusable = min(max(sum(region.unusable for region in self.regions.values()), self._sky.shadow[1]), 1.0)
+
+        in_regions = sum(region.unusable for region in self.regions.values())
+        unusable = min(max(in_regions, self._sky.shadow.dark_fraction), 1.0)
         return max(self.working_fraction - unusable * electronics.n_results / electronics.n_expected, 0.0)
 
     @property
     def repeated_exposure(self) -> int | None:
         """The id of a recent exposure whose measurements are all exactly the same, as they are only for the same pixels."""
-        table, rows = self._night.table, self._night.peers.comparable & self._night.peers.earlier
-        rows[rows.nonzero()[0][:-MIN_BASELINE_EXPOSURES]] = False
+        table = self._night.table
+        rows = self._night.peers.comparable & self._night.peers.earlier
+        older = np.flatnonzero(rows)[:-MIN_BASELINE_EXPOSURES]
+        rows[older] = False
+
         for column in (table.level_e, table.noise_e, table.fwhm, table.ellipticity):
             rows &= column == self._night.own(column)
         return next((record.exposure_id for record in table.select(rows)), None)

@@ -14,6 +14,7 @@ from payloads.verdict.estimators import (
     BAD_FWHM_RATIO,
     MAX_GOOD_FWHM_RATIO,
     MIN_BASELINE_EXPOSURES,
+    Array,
     find_median,
     measure_jitter,
 )
@@ -43,29 +44,47 @@ class FocusSignals:
     """
 
     def __init__(self, night: Night, fwhm_requirement: Requirement | None) -> None:
-        self._night, table, peers, setup = night, night.table, night.peers, night.features.setup
-        size, self.unit = night.own(table.star_size), read_focuser_unit(setup)
-        is_equal = table.is_out_of_focus == 1
-        is_equal &= np.abs(np.log(table.star_size / size)) < math.log(MAX_GOOD_FWHM_RATIO)
-        is_allowed = (
-            fwhm_requirement and fwhm_requirement.is_declared and not (fwhm_requirement.limit or math.inf) < size / 2
+        self._night = night
+        table = night.table
+        setup = night.features.setup
+        self.unit = read_focuser_unit(setup)
+        self._star_size = night.own(table.star_size)
+
+        has_this_size = np.abs(np.log(table.star_size / self._star_size)) < math.log(MAX_GOOD_FWHM_RATIO)
+        equally_defocused = has_this_size & (table.is_out_of_focus == 1)
+        self.is_declared = (
+            setup.is_deliberately_defocused
+            or self._is_allowed_by(fwhm_requirement)
+            or self._is_accepted(equally_defocused)
         )
-        self.is_declared = bool(setup.is_deliberately_defocused or is_allowed or self._is_accepted(is_equal))
-        is_sharp = peers.same_field & (table.star_size < size / BAD_FWHM_RATIO) & (table.has_doubtful_psf == 0)
-        steady = peers.comparable & peers.same_field & is_equal
-        if (
-            not is_out_of_focus(night.features)
-            or steady.sum() < MIN_BASELINE_EXPOSURES
-            or (peers.comparable & is_sharp).any()
-        ):
-            steady[:] = False
-        self.is_steady, self.n_steady = bool(steady.any()), int(np.count_nonzero(table.fwhm[steady] > 0))
+
+        steady = self._find_steady_series(equally_defocused)
+        self.is_steady = bool(steady.any())
+        self.n_steady = int(np.count_nonzero(table.fwhm[steady] > 0))
         self.steady_fwhm = find_median(table.fwhm[steady])
         self.steady_ellipticity = find_median(table.ellipticity[steady])
 
+    def _is_allowed_by(self, requirement: Requirement | None) -> bool:
+        """Return whether a user has lifted the limit on the FWHM, or set it to at least half the size of these stars."""
+        if requirement is None or not requirement.is_declared:
+            return False
+        is_too_wide = self._star_size / 2 > (requirement.limit or math.inf)
+        return not is_too_wide
+
+    def _find_steady_series(self, equally_defocused: Mask) -> Mask:
+        """Return the field's exposures with this defocus; none if they are few, or if the field has been sharp."""
+        table = self._night.table
+        field = self._night.peers.comparable & self._night.peers.same_field
+        series = field & equally_defocused
+        sharp = field & (table.star_size < self._star_size / BAD_FWHM_RATIO) & (table.has_doubtful_psf == 0)
+        if is_out_of_focus(self._night.features) and series.sum() >= MIN_BASELINE_EXPOSURES and not sharp.any():
+            return series
+        return np.zeros_like(series)
+
     def _is_accepted(self, rows: Mask) -> bool:
         """Return whether an observer has graded one of some rows Good that shows this field, or names this target."""
-        night, accepted = self._night, self._night.accepted & rows
+        night = self._night
+        accepted = self._night.accepted & rows
         targets = {normalise_target(record.setup.target) for record in night.table.select(accepted)} - {""}
         return bool(night.peers.same_field[accepted].any()) or normalise_target(night.features.setup.target) in targets
 
@@ -80,38 +99,52 @@ class FocusSignals:
     @cached_property
     def sweep(self) -> Sweep | None:
         """The focus sweep to which the exposure belongs. That of a hexapod has its result in the metrics, if it is labelled."""
-        setup, peers = self._night.features.setup, self._night.peers
+        setup = self._night.features.setup
+        peers = self._night.peers
         if setup.focus_position_mm is None or (setup.is_defocused and setup.focuser_unit is None):
             return None
-        night = self._read_focus(peers.tonight.copy()) if (peers.tonight & ~peers.earlier).any() else self._so_far
+
+        has_hindsight = (peers.tonight & ~peers.earlier).any()
+        night = self._read_focus(peers.tonight.copy()) if has_hindsight else self._so_far
         return night.sweep_by_exposure.get(self._night.features.exposure_id)
 
     @property
     def advice(self) -> Advice | None:
         """Where the night's exposures say that the focuser should be; None without a focuser, and within a sweep."""
         features = self._night.features
-        if (
-            features.setup.has_hexapod
-            or features.setup.focus_position_mm is None
-            or not self._so_far.ends_with(features.exposure_id)
-        ):
+        has_focuser = features.setup.focus_position_mm is not None and not features.setup.has_hexapod
+        if not has_focuser or not self._so_far.ends_with(features.exposure_id):
             return None
         return advise(self._so_far, learn_focus_model([self._so_far]), self.unit)
 
     def find_drift_start(self, usual_fwhm: float) -> datetime | None:
         """Return when the FWHM was last usual, if it has grown gradually since, and no sweep has looked for the focus."""
-        night, table, peers = self._night, self._night.table, self._night.peers
+        night = self._night
+        table = night.table
         progress = np.log(table.fwhm / usual_fwhm) / math.log(night.own(table.fwhm) / usual_fwhm)
-        rows = peers.comparable & peers.earlier & np.isfinite(progress + table.begin_s)
-        if not len(usual := np.flatnonzero(rows & (progress < 0.1))):
+        rows = night.peers.comparable & night.peers.earlier & np.isfinite(progress + table.begin_s)
+
+        usual = np.flatnonzero(rows & (progress < 0.1))
+        if len(usual) == 0:
             return None
-        rows[: usual[-1]] = False
-        is_gradual = np.count_nonzero(rows & (progress > 0.2) & (progress < 0.8)) >= MIN_DRIFT_EXPOSURES
-        is_gradual &= find_median(progress[rows], n_last=MIN_BASELINE_EXPOSURES) > 0.5  # It has not ended with a jump.
-        is_steady = MIN_DRIFT_TO_SCATTER * measure_jitter(progress[rows].tolist()) <= 1.0
-        if not (is_gradual and is_steady and night.own(table.begin_s) - table.begin_s[usual[-1]] >= MIN_DRIFT_TIME_S):
-            return None
-        swept = table.where(lambda record: record.exposure_id in self._so_far.sweep_by_exposure) | (
-            table.is_for_focus == 1
-        )
-        return None if swept[usual[-1] : night.index + 1].any() else table.records[usual[-1]].setup.begin
+        start = int(usual[-1])
+        rows[:start] = False
+
+        is_slow = night.own(table.begin_s) - table.begin_s[start] >= MIN_DRIFT_TIME_S
+        if is_slow and _is_gradual(progress[rows]) and not self._has_swept_since(start):
+            return table.records[start].setup.begin
+        return None
+
+    def _has_swept_since(self, start: int) -> bool:
+        table = self._night.table
+        swept = table.where(lambda record: record.exposure_id in self._so_far.sweep_by_exposure)
+        swept |= table.is_for_focus == 1
+        return bool(swept[start : self._night.index + 1].any())
+
+
+def _is_gradual(progress: Array) -> bool:
+    """Return whether a series rises smoothly from 0, the usual FWHM, towards 1, the present one."""
+    n_on_the_way = int(np.count_nonzero((progress > 0.2) & (progress < 0.8)))
+    ends_with_jump = find_median(progress, n_last=MIN_BASELINE_EXPOSURES) <= 0.5
+    is_smooth = MIN_DRIFT_TO_SCATTER * measure_jitter(progress.tolist()) <= 1.0
+    return n_on_the_way >= MIN_DRIFT_EXPOSURES and is_smooth and not ends_with_jump

@@ -5,10 +5,12 @@ from datetime import UTC, datetime
 from functools import cached_property
 
 import numpy as np
+from numpy.lib.stride_tricks import sliding_window_view
 
 from payloads.verdict.estimators import (
     MIN_BASELINE_EXPOSURES,
     N_LASTING_EXPOSURES,
+    Array,
     Baseline,
     find_clear_level,
     find_median,
@@ -65,42 +67,56 @@ class LightSignals:
     """
 
     def __init__(self, night: Night, sky: SkySignals, field: FieldSignals, thresholds: Thresholds) -> None:
-        self._night, self._sky, self._field, self._thresholds = night, sky, field, thresholds
-        photometry, peers = night.features.photometry, night.peers
+        self._night = night
+        self._sky = sky
+        self._field = field
+        self._thresholds = thresholds
+        self._rows = night.peers.same_setup & night.peers.same_system
+
+        photometry = night.features.photometry
         self.has_catalogue = photometry is not None and photometry.system == CATALOGUE_SYSTEM
-        self._rows = peers.same_setup & peers.same_system
         self.clear_level = self._find_clear_level() if photometry else None
-        self.extinction = self.uniform_extinction = (
-            self._measure_extinction(self.clear_level) if self.clear_level else None
-        )
+        self.extinction = self._measure_extinction(self.clear_level) if self.clear_level else None
+
+        self.uniform_extinction = self.extinction
         if photometry and self.extinction and not field.is_even:
-            self.uniform_extinction = Estimate(
-                value=self.extinction.value + photometry.best_region_mag, error=self.extinction.error
-            )
+            in_best_region = self.extinction.value + photometry.best_region_mag
+            self.uniform_extinction = Estimate(value=in_best_region, error=self.extinction.error)
 
     def _find_clear_level(self) -> Baseline | None:
         table = self._night.table
-        values, errors = (
-            column[self._rows & (table.is_damaged == 0)] for column in (table.dimming_mag, table.dimming_error_mag)
-        )
-        if not self.has_catalogue:
-            level = find_clear_level(values, errors, latest_mag=self._night.own(table.dimming_mag))
-            return level and _with_clear_scatter(level)
-        # The offset from the predicted zero point is learned from the recent nights and this one.
-        nights = [night.clear_dimming for night in self._night.nights_in_setup if night.clear_dimming][
-            -N_THROUGHPUT_NIGHTS:
-        ]
+        intact = self._rows & (table.is_damaged == 0)
+        values = table.dimming_mag[intact]
+        errors = table.dimming_error_mag[intact]
+        if self.has_catalogue:
+            return self._learn_throughput(values, errors)
+
+        level = find_clear_level(values, errors, latest_mag=self._night.own(table.dimming_mag))
+        return level and _with_clear_scatter(level)
+
+    def _learn_throughput(self, values: Array, errors: Array) -> Baseline:
+        """Return the offset from the predicted zero point, from the recent nights and the dimmings of this one."""
+        nights = [night.clear_dimming for night in self._night.nights_in_setup if night.clear_dimming]
+        nights = nights[-N_THROUGHPUT_NIGHTS:]
         levels = np.array([night.value for night in nights])
+
         established = find_clear_level(levels, np.zeros(len(levels)))
         centre = established.value if established and established.n > 1 else 0.0
+
+        # Each earlier night counts as a few exposures without an error.
         earlier = np.repeat(levels, [min(night.n, MIN_BASELINE_EXPOSURES) for night in nights])
-        values, errors = np.append(earlier, values), np.append(np.zeros(len(earlier)), errors)
+        values = np.append(earlier, values)
+        errors = np.append(np.zeros(len(earlier)), errors)
+
         is_plausible = np.abs(values - centre) <= MAX_THROUGHPUT_OFFSET_MAG
         level = find_clear_level(values[is_plausible], errors[is_plausible])
-        return _with_clear_scatter(level) if level else Baseline(value=centre, scatter=THROUGHPUT_PRIOR_MAG)
+        if level is None:
+            return Baseline(value=centre, scatter=THROUGHPUT_PRIOR_MAG)
+        return _with_clear_scatter(level)
 
     def _measure_extinction(self, level: Baseline) -> Estimate | None:
-        table, own = self._night.table, self._night.own
+        table = self._night.table
+        own = self._night.own
         clear = self._rows & (np.abs(table.dimming_mag - level.value) <= 2 * level.scatter)
         value = own(table.dimming_mag) - level.value
         error = math.hypot(
@@ -109,21 +125,24 @@ class LightSignals:
             self._estimate_airmass_error(clear),
             self._estimate_aperture_error(clear),
         )
+
         is_new_clearest = not self.has_catalogue and value < -CLEARLY_FAINTER_MAG  # The others were cloudy.
-        if is_new_clearest or (
-            error > MAX_DIMMING_ERROR_MAG and not self._thresholds.is_significant(abs(value), error)
-        ):
+        is_uncertain = error > MAX_DIMMING_ERROR_MAG and not self._thresholds.is_significant(abs(value), error)
+        if is_new_clearest or is_uncertain:
             return None
+
         moved_mag = -2.5 * math.log10(max(1.0 - measure_displaced_fraction(self._night.features), 0.01))
         return Estimate(value=min(value, max(value - moved_mag, 0.0)), error=error)
 
     def _estimate_aperture_error(self, clear: Mask) -> float:
         """Return the error from a FWHM or a noise that differs from that of the clear exposures."""
-        table, own = self._night.table, self._night.own
+        table = self._night.table
+        own = self._night.own
         widening = math.log(own(table.fwhm) / find_median(table.fwhm[clear]))
         if self.has_catalogue:  # The scatter of its clear level is that of many FWHMs, and includes our own errors.
             is_imported = self._night.features.setup.corrections is None
             return max(0.0, widening * IMPORTED_WIDER_ERROR_MAG) if is_imported else 0.0
+
         noise_ratios = table.noise_e / own(table.noise_e) / np.sqrt(find_growth(table.sky_e, own(table.sky_e)))
         rows = clear & self._night.peers.equal_length & (table.includes_offset == 0)
         noise_error = NOISIER_ERROR_MAG * math.log(find_median(noise_ratios[rows]))
@@ -131,13 +150,17 @@ class LightSignals:
 
     def _estimate_airmass_error(self, clear: Mask) -> float:
         """Return the error from assuming a typical extinction between the exposure and the clear ones."""
-        table, setup = self._night.table, self._night.features.setup
+        table = self._night.table
+        setup = self._night.features.setup
         per_airmass = predict_extinction_mag(setup.wavelength_nm)
         if setup.airmass is not None:
             return EXTINCTION_ERROR * per_airmass * abs(setup.airmass - find_median(table.airmass[clear], default=1.2))
+
         # Without an airmass, assume that it changes by up to a third per hour from the nearest clear exposure.
         hours = find_quantile(np.abs(table.begin_s[clear] - self._night.own(table.begin_s)), 0.0) / 3600.0
-        return per_airmass * (1.0 if math.isnan(hours) else min(hours, 1.5)) / 3.0
+        if math.isnan(hours):
+            hours = 1.0
+        return per_airmass * min(hours, 1.5) / 3.0
 
     @property
     def transparency(self) -> float | None:
@@ -147,14 +170,16 @@ class LightSignals:
     @property
     def patchy_range(self) -> tuple[float, float] | None:
         """The range of a significant extinction [mag], if it varies across the field and no shadow explains that."""
-        extinction, photometry = self.extinction, self._night.features.photometry
+        extinction = self.extinction
+        photometry = self._night.features.photometry
         if extinction is None or photometry is None or RegionKind.SHADOW in self._field.regions:
             return None
+
         low, high = photometry.range_mag
-        if high - low <= max(MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO * extinction.value):
+        is_even = high - low <= max(MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO * extinction.value)
+        if is_even or not self._thresholds.is_significant(extinction.value, extinction.error):
             return None
-        is_dimmed = self._thresholds.is_significant(extinction.value, extinction.error)
-        return (max(extinction.value + low, 0.0), max(extinction.value + high, 0.0)) if is_dimmed else None
+        return max(extinction.value + low, 0.0), max(extinction.value + high, 0.0)
 
     @cached_property
     def sky_over_clear_sky(self) -> float:
@@ -162,21 +187,43 @@ class LightSignals:
 
         The clear exposures that are nearest in time count, and only those of the same field if there are any.
         """
-        night, table, peers, own = self._night, self._night.table, self._night.peers, self._night.own
-        max_clear_mag = self.clear_level.value + 3 * self.clear_level.scatter if self.clear_level else math.nan
-        rows = self._rows & peers.same_calibs & peers.equal_length
-        rows &= (table.dimming_mag < max_clear_mag) & np.isfinite(table.level_e + own(table.level_e))
+        night = self._night
+        rows = self._find_clear_backgrounds()
+        if not rows.any():
+            return self._sky.over_dark_sky / math.sqrt(self._sky.moonlit)  # The moon's model may be far too high.
+
+        quantile = 0.5
+        if (rows & night.peers.same_field).any():
+            rows &= night.peers.same_field
+            quantile = 1.0
+
+        distances = np.abs(np.flatnonzero(rows) - night.index)
+        nearest = np.argsort(distances, kind="stable")[:N_LASTING_EXPOSURES]
+        return find_quantile(self._compare_backgrounds()[rows][nearest], quantile)
+
+    def _find_clear_backgrounds(self) -> Mask:
+        """Return the clear exposures whose background can be compared with this one."""
+        if self.clear_level is None:
+            return np.zeros_like(self._rows)
+
+        night = self._night
+        rows = self._rows & night.peers.same_calibs & night.peers.equal_length
+        rows &= night.table.dimming_mag < self.clear_level.value + 3 * self.clear_level.scatter
+        rows &= np.isfinite(night.table.level_e + night.own(night.table.level_e))
+        return rows
+
+    def _compare_backgrounds(self) -> Array:
+        """Return an upper limit on the background relative to that of each row, under the same moon and airmass."""
+        table = self._night.table
+        own = self._night.own
+
         # The bias brings the ratio of the levels closer to 1, and the read noise that of the variances.
+        level_ratio = np.nan_to_num(own(table.level_e) / table.sky_e, nan=1.0)
         variance_ratio = np.where(table.includes_offset == 1, (own(table.noise_e) / table.noise_e) ** 2, math.nan)
-        ratios = np.fmin(np.nan_to_num(own(table.level_e) / table.sky_e, nan=1.0), variance_ratio)
-        ratios *= find_growth(table.moon_ratio, own(table.moon_ratio)) * np.sqrt(
-            find_growth(table.airmass, own(table.airmass))
-        )
-        if rows.any():
-            rows, quantile = (rows & peers.same_field, 1.0) if (rows & peers.same_field).any() else (rows, 0.5)
-            nearest = np.argsort(np.abs(np.flatnonzero(rows) - night.index), kind="stable")[:N_LASTING_EXPOSURES]
-            return find_quantile(ratios[rows][nearest], quantile)
-        return self._sky.over_dark_sky / math.sqrt(self._sky.moonlit)  # The moon's model may be far too high.
+
+        from_moon = find_growth(table.moon_ratio, own(table.moon_ratio))
+        from_airmass = np.sqrt(find_growth(table.airmass, own(table.airmass)))
+        return np.asarray(np.fmin(level_ratio, variance_ratio) * (from_moon * from_airmass))
 
     @property
     def throughput_decline(self) -> tuple[float, datetime] | None:
@@ -185,18 +232,22 @@ class LightSignals:
         The run of nights with the highest throughput is taken as the state after the last cleaning of the mirrors. It is
         compared with the clearest of the recent nights, so that cloudy nights do not look like a decline.
         """
-        table, peers, n = self._night.table, self._night.peers, N_DRIFT_NIGHTS
-        if not self.has_catalogue or np.isfinite(table.dimming_mag[peers.comparable & peers.earlier]).any():
+        peers = self._night.peers
+        is_first = not np.isfinite(self._night.table.dimming_mag[peers.comparable & peers.earlier]).any()
+        if not (self.has_catalogue and is_first):
             return None
-        levels = {
-            night.day_obs: night.clear_dimming.value for night in self._night.nights_in_setup if night.clear_dimming
-        }
-        if len(values := np.array(list(levels.values()))) < 2 * n:
+
+        nights = self._night.nights_in_setup
+        levels = {night.day_obs: night.clear_dimming.value for night in nights if night.clear_dimming}
+        if len(levels) < 2 * N_DRIFT_NIGHTS:
             return None
-        best, first = min((find_median(values[first : first + n]), first) for first in range(len(values) - n + 1))
-        return float(values[-n:].min()) - best, datetime.strptime(str(list(levels)[first + n // 2]), "%Y%m%d").replace(
-            tzinfo=UTC
-        )
+
+        runs = sliding_window_view(list(levels.values()), N_DRIFT_NIGHTS)
+        medians = np.median(runs, axis=1)
+        decline_mag = float(runs[-1].min() - medians.min())
+
+        best_day_obs = list(levels)[medians.argmin() + N_DRIFT_NIGHTS // 2]
+        return decline_mag, datetime.strptime(str(best_day_obs), "%Y%m%d").replace(tzinfo=UTC)
 
 
 def _with_clear_scatter(level: Baseline) -> Baseline:

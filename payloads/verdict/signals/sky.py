@@ -2,6 +2,7 @@
 
 import math
 from functools import cached_property
+from typing import NamedTuple
 
 import numpy as np
 
@@ -18,6 +19,7 @@ from payloads.verdict.peers import Night
 from payloads.verdict.signals.expected_background import find_growth, predict_background, predict_variance_at_level
 from payloads.verdict.signals.usual import MIN_ESTABLISHED_NIGHTS, UsualValues
 from payloads.verdict.sky_model import predict_twilight_ratio
+from payloads.verdict.table import Mask
 
 MIN_NEW_DEFICIT, MIN_UNEVENNESS_GROWTH = 0.005, 2.5
 """How much the background must differ from earlier exposures of the field: the increase of its deficit that shows a
@@ -42,6 +44,20 @@ MAX_SHORTER_RATIO = 0.8
 """Maximum relative length of an exposure that counts as shorter."""
 
 
+class UnevenChange(NamedTuple):
+    """Whether a part of the background has become brighter, and whether a part has become darker."""
+
+    is_brighter: bool
+    is_darker: bool
+
+
+class Shadow(NamedTuple):
+    """The fractions of the background, and of the usable field, that a shadow has taken."""
+
+    deficit: float = 0.0
+    dark_fraction: float = 0.0
+
+
 class SkySignals:
     """The background of an exposure, compared with a dark sky and with its peers. An unknown number is NaN.
 
@@ -59,45 +75,55 @@ class SkySignals:
     """
 
     def __init__(self, night: Night, usual: UsualValues) -> None:
-        self._night, self._usual, table = night, usual, night.table
+        self._night = night
+        self._usual = usual
+        table = night.table
         sky = night.features.background or Background(level_e=0.0)
-        self.moonlit, self.twilight = sky.moon_ratio or 1.0, predict_twilight_ratio(sky.sun_altitude_deg)
+        self.level_e = night.own(table.level_e)
+        self.can_show_shadow = night.features.background is None or (sky.shows_sky and not sky.includes_offset)
+
+        self.moonlit = sky.moon_ratio or 1.0
         self.sun_altitude_deg = night.own(table.sun_altitude_deg)
-        self.level_e, variance = night.own(table.level_e), night.own(table.noise_e) ** 2
+        self.twilight = predict_twilight_ratio(sky.sun_altitude_deg)
+        self.min_twilight_ratio = self._predict_twilight()
+
         # A flat leaves the level as it is, so an exposure whose stray light has made its flat unfit can be compared.
         same_calibs_except_flat = table.corrections_except_flat == night.own(table.corrections_except_flat)
-        expected_level_e, expected_variance, variance_at_level = predict_background(night, same_calibs_except_flat)
-        self.level_ratio = self.level_e / expected_level_e
-        self.min_twilight_ratio = self._predict_twilight()
+        expected = predict_background(night, same_calibs_except_flat)
+        self.level_ratio = self.level_e / expected.level_e
+
         # Twilight adds to all of the variance except the read noise.
-        night_variance = min(variance, MAX_READ_NOISE_E**2 + variance / self.min_twilight_ratio)
-        self.sky_factor = min(1.0, expected_variance / min(variance, variance_at_level), night_variance / variance)
-        if (same_calibs_except_flat != night.peers.same_calibs).any():  # It does change the noise.
-            variance_at_level = predict_background(night, night.peers.same_calibs)[2]
-        self.noise_factor = min(1.0, variance_at_level / variance)
-        self.can_show_shadow = night.features.background is None or (sky.shows_sky and not sky.includes_offset)
+        variance = night.own(table.noise_e) ** 2
+        variance_at_night = min(variance, MAX_READ_NOISE_E**2 + variance / self.min_twilight_ratio)
+        variance_from_level = min(variance, expected.variance_at_level)
+        self.sky_factor = min(1.0, expected.variance / variance_from_level, variance_at_night / variance)
+
+        if (same_calibs_except_flat != night.peers.same_calibs).any():  # A flat does change the noise.
+            expected = predict_background(night, night.peers.same_calibs)
+        self.noise_factor = min(1.0, expected.variance_at_level / variance)
 
     def _predict_twilight(self) -> float:
         """Return the least that twilight has brightened the sky, if neither a dark sky nor the night has been seen yet."""
-        night, table = self._night, self._night.table
-        has_seen_night = (table.sun_altitude_deg[night.peers.comparable] < BRIGHT_TWILIGHT_DEG[0]).any()
-        if (
-            has_seen_night
-            or self.is_dark_sky_known
-            or not BRIGHT_TWILIGHT_DEG[0] < self.sun_altitude_deg < BRIGHT_TWILIGHT_DEG[1]
-        ):
+        lowest_deg, highest_deg = BRIGHT_TWILIGHT_DEG
+        is_bright = lowest_deg < self.sun_altitude_deg < highest_deg
+        has_seen_night = (self._night.table.sun_altitude_deg[self._night.peers.comparable] < lowest_deg).any()
+        if has_seen_night or self.is_dark_sky_known or not is_bright:
             return 1.0
-        return 1.0 + predict_twilight_ratio(self.sun_altitude_deg) / predict_twilight_ratio(BRIGHT_TWILIGHT_DEG[0])
+        return 1.0 + predict_twilight_ratio(self.sun_altitude_deg) / predict_twilight_ratio(lowest_deg)
 
     @cached_property
     def over_dark_sky(self) -> float:
         """The level relative to a dark sky. After several nights, the darker of them replace the configured level."""
-        quantity, nights = BaselineQuantity.LOG_SKY_EXCESS, self._night.nights_in_setup
-        excesses = np.array([usual.value for night in nights if (usual := night.quantities.get(quantity.name))])
-        excess = (
-            min(find_quantile(excesses, 0.25), quantity.value.maximum) if len(excesses) >= MIN_ESTABLISHED_NIGHTS else 0
-        )
-        return self.level_e / self._night.own(self._night.table.dark_level_e) / math.exp(excess)
+        over_configured = self.level_e / self._night.own(self._night.table.dark_level_e)
+
+        quantity = BaselineQuantity.LOG_SKY_EXCESS
+        baselines = [night.quantities.get(quantity.name) for night in self._night.nights_in_setup]
+        excesses = np.array([baseline.value for baseline in baselines if baseline])
+        if len(excesses) < MIN_ESTABLISHED_NIGHTS:
+            return over_configured
+
+        usual_excess = min(find_quantile(excesses, 0.25), quantity.value.maximum)
+        return over_configured / math.exp(usual_excess)
 
     @property
     def is_dark_sky_known(self) -> bool:
@@ -109,10 +135,12 @@ class SkySignals:
         """The level relative to a dark sky, or else to the lower quartile of this night's equally long exposures."""
         if self.is_dark_sky_known:
             return self.over_dark_sky
-        table, peers = self._night.table, self._night.peers
+        table = self._night.table
+        peers = self._night.peers
         rows = peers.comparable & peers.same_calibs & peers.undimmed & peers.equal_length & (table.fwhm > 0)
         lower_quartile = find_quantile(table.level_e[rows], 0.25)
-        return self.level_e / lower_quartile if lower_quartile in table.sky_e[rows] else math.nan
+        shows_sky = lower_quartile in table.sky_e[rows]
+        return self.level_e / lower_quartile if shows_sky else math.nan
 
     @property
     def brightening(self) -> float:
@@ -125,11 +153,14 @@ class SkySignals:
 
         Twilight is not the cause if the field has just had a much darker sky under a higher sun.
         """
-        night, table = self._night, self._night.table
+        night = self._night
+        table = self._night.table
         sunnier = night.peers.recent & (table.sun_altitude_deg >= self.sun_altitude_deg)
         if night.own(table.noise_e) ** 2 > MAX_TWILIGHT_CHANGE * find_quantile(table.noise_e[sunnier], 0.0) ** 2:
             return False
-        return self.twilight > 0 and self.ratio > self.moonlit and self.brightening <= 2 * self.moonlit + self.twilight
+
+        can_sun_explain = self.twilight > 0 and self.brightening <= 2 * self.moonlit + self.twilight
+        return can_sun_explain and self.ratio > self.moonlit
 
     @cached_property
     def unexplained(self) -> tuple[float, float, float]:
@@ -142,7 +173,8 @@ class SkySignals:
     @cached_property
     def noise_over_shorter(self) -> float:
         """The noise relative to what the last shorter exposures of the field predict."""
-        night, table = self._night, self._night.table
+        night = self._night
+        table = self._night.table
         series = night.peers.comparable & night.peers.earlier & night.peers.same_field
         series &= table.exposure_time_s <= MAX_SHORTER_RATIO * night.own(table.exposure_time_s)
         variance = find_quantile(predict_variance_at_level(night)[series][-MIN_BASELINE_EXPOSURES:], 1.0)
@@ -151,45 +183,66 @@ class SkySignals:
     @cached_property
     def has_added_light(self) -> bool:
         """Whether an uneven background has more light than the recent exposures. Stripes are uneven too, but add none."""
-        table, own = self._night.table, self._night.own
+        table = self._night.table
+        own = self._night.own
         recent = list_measured(table.level_e[self._night.peers.recent])[-MIN_BASELINE_EXPOSURES:]
         return own(table.floor_e) + own(table.excess_e) / 2 > min(recent, default=math.inf)
 
     @cached_property
-    def uneven_change(self) -> tuple[bool, bool] | None:
+    def uneven_change(self) -> UnevenChange | None:
         """Whether a part of the background has become brighter, and darker; None without other exposures of the field.
 
         The unevenness of those is attributed to an extended target, which scales with the exposure time, or to
         vignetting, which scales with the background. The larger of the two predictions is used.
         """
-        table, peers, own = self._night.table, self._night.peers, self._night.own
+        table = self._night.table
+        peers = self._night.peers
+        own = self._night.own
         rows = peers.same_setup & peers.same_field & peers.undimmed
-        if not (rows := rows & (table.fwhm * table.floor_e * own(table.floor_e) > 0)).any():
+        rows &= table.fwhm * table.floor_e * own(table.floor_e) > 0
+        if not rows.any():
             return None
-        time_s = np.nan_to_num(table.exposure_time_s, nan=1.0)
-        scale = np.maximum(own(time_s) / time_s, own(table.floor_e) / table.floor_e)
-        expected_e = find_best_lasting((np.maximum(table.excess_e, MIN_UNEVENNESS * table.floor_e) * scale)[rows])
-        # A pattern of the bias or the dark keeps its size while the sky falls, and changes by a part of the noise.
-        deficit = find_best_lasting((table.deficit * find_growth(table.ceiling_e, own(table.ceiling_e)))[rows])
-        min_change = max(MIN_NEW_DEFICIT, PATTERN_CHANGE * own(table.noise_e) / own(table.ceiling_e))
-        is_less_even = own(table.deficit) > DEFICIT_MARGIN * deficit + min_change
-        ceiling_e = find_quantile((table.ceiling_e * find_growth(own(time_s), time_s))[rows], 1.0)
-        is_darker = is_less_even and own(table.floor_e) < MAX_SHADOWED_SKY_RATIO * ceiling_e
+
+        is_darker = self._has_darker_part(rows)
         # Beside a shadow on most of the field, the rest stands out although it has gained no light.
         has_only_faded = is_darker and own(table.floor_e) + own(table.excess_e) < find_quantile(table.floor_e[rows], 0)
-        return own(table.excess_e) > MIN_UNEVENNESS_GROWTH * expected_e and not has_only_faded, is_darker
+        return UnevenChange(is_brighter=self._has_brighter_part(rows) and not has_only_faded, is_darker=is_darker)
+
+    def _has_brighter_part(self, rows: Mask) -> bool:
+        table = self._night.table
+        own = self._night.own
+        time_s = np.nan_to_num(table.exposure_time_s, nan=1.0)
+        scale = np.maximum(own(time_s) / time_s, own(table.floor_e) / table.floor_e)
+
+        expected_e = np.maximum(table.excess_e, MIN_UNEVENNESS * table.floor_e) * scale
+        return own(table.excess_e) > MIN_UNEVENNESS_GROWTH * find_best_lasting(expected_e[rows])
+
+    def _has_darker_part(self, rows: Mask) -> bool:
+        table = self._night.table
+        own = self._night.own
+
+        # A pattern of the bias or the dark keeps its size while the sky falls, and changes by a part of the noise.
+        deficits = table.deficit * find_growth(table.ceiling_e, own(table.ceiling_e))
+        min_change = max(MIN_NEW_DEFICIT, PATTERN_CHANGE * own(table.noise_e) / own(table.ceiling_e))
+        is_less_even = own(table.deficit) > DEFICIT_MARGIN * find_best_lasting(deficits[rows]) + min_change
+
+        time_s = np.nan_to_num(table.exposure_time_s, nan=1.0)
+        ceilings_e = table.ceiling_e * find_growth(own(time_s), time_s)
+        return is_less_even and own(table.floor_e) < MAX_SHADOWED_SKY_RATIO * find_quantile(ceilings_e[rows], 1.0)
 
     @cached_property
-    def shadow(self) -> tuple[float, float]:
-        """The fractions of the background, and of the usable field, that a new shadow has taken. It needs no stars."""
-        night, table, own = self._night, self._night.table, self._night.own
-        rows = night.peers.repeats & (table.floor_e * table.sky_e > 0)
-        if rows.sum() < MIN_BASELINE_EXPOSURES or not (self.uneven_change and self.uneven_change[1]):
-            return 0.0, 0.0
+    def shadow(self) -> Shadow:
+        """What a new shadow has taken. It needs no stars."""
+        table = self._night.table
+        own = self._night.own
+        rows = self._night.peers.repeats & (table.floor_e * table.sky_e > 0)
+        if rows.sum() < MIN_BASELINE_EXPOSURES or not (self.uneven_change and self.uneven_change.is_darker):
+            return Shadow()
+
         ceiling_e = find_median(table.ceiling_e[rows], n_last=MIN_BASELINE_EXPOSURES)
         if own(table.ceiling_e) > (1.0 + STEADY_SKY_TOLERANCE) * ceiling_e:
-            return 0.0, 0.0
-        deficit, dark_fraction = (
-            max(own(column) - find_best_lasting(column[rows]), 0.0) for column in (table.deficit, table.dark_fraction)
-        )
-        return deficit, dark_fraction
+            return Shadow()
+
+        deficit = own(table.deficit) - find_best_lasting(table.deficit[rows])
+        dark_fraction = own(table.dark_fraction) - find_best_lasting(table.dark_fraction[rows])
+        return Shadow(max(deficit, 0.0), max(dark_fraction, 0.0))

@@ -62,17 +62,23 @@ class UsualValues:
     """The baselines that apply to one exposure."""
 
     def __init__(self, night: Night, thresholds: Thresholds) -> None:
-        self._night, self._thresholds = night, thresholds
-        is_valid, by_configuration = night.peers.tonight & night.table.is_valid, night.table.rows_by_configuration
-        self._rows_tonight = {key: valid for key, rows in by_configuration.items() if (valid := rows & is_valid).any()}
-        self._configurations = {*(other.configuration for other in night.earlier_nights), *self._rows_tonight}
-        self.long_term, self.tonight = cache(self._learn_long_term), cache(self._summarise_tonight)
-        self._combined = cache(self._combine_selected)
+        self._night = night
+        self._thresholds = thresholds
         self.is_established = len({other.day_obs for other in night.earlier_nights}) >= MIN_ESTABLISHED_NIGHTS
+
+        is_valid = night.peers.tonight & night.table.is_valid
+        valid_rows = {key: rows & is_valid for key, rows in night.table.rows_by_configuration.items()}
+        self._rows_tonight = {key: rows for key, rows in valid_rows.items() if rows.any()}
+        self._configurations = {other.configuration for other in night.earlier_nights} | self._rows_tonight.keys()
+
+        self.long_term = cache(self._learn_long_term)
+        self.tonight = cache(self._summarise_tonight)
+        self._combined = cache(self._combine_selected)
 
     def deviation(self, quantity: BaselineQuantity, *, error: float = 0.0) -> Deviation:
         """Return how a quantity differs from this night's baseline, or for its first exposures from the long-term one."""
-        spec, tonight = quantity.value, self.tonight(quantity)
+        spec = quantity.value
+        tonight = self.tonight(quantity)
         if tonight and tonight.n >= MIN_BASELINE_EXPOSURES:
             baseline: Baseline | None = _blend_with_prior(spec, tonight, tonight.n, spec.prior_scatter)
         else:
@@ -91,21 +97,31 @@ class UsualValues:
 
     def _learn_long_term(self, quantity: BaselineQuantity) -> Baseline | None:
         """Return the baseline from this night and the recent nights together; None without measurements or a prior."""
-        spec, setup = quantity.value, self._night.features.setup
+        spec = quantity.value
+        setup = self._night.features.setup
         own = self._combine_nights(quantity, lambda configuration: configuration == setup.configuration)
-        if own is not None and own.n >= MIN_BASELINE_EXPOSURES:
+        if own is None or own.n < MIN_BASELINE_EXPOSURES:
+            return self._learn_from_all_filters(quantity)
+
+        if spec.is_log_fwhm:
             # A filter in which the telescope has never been in focus must not have a usual FWHM of its own.
-            if spec.is_log_fwhm and (
-                mode := self._combine_nights(quantity, lambda other: other[1] == setup.readout_mode)
-            ):
-                spec = spec._replace(maximum=mode.value + math.log(MAX_GOOD_FWHM_RATIO))
-            return _blend_with_prior(spec, own, own.n, spec.prior_scatter)
-        optics = Optics.from_mode_name(setup.readout_mode)  # On another telescope, nothing is usual yet.
-        if (pooled := self._combine_nights(quantity, lambda other: Optics.from_mode_name(other[1]) == optics)) is None:
+            in_mode = self._combine_nights(quantity, lambda other: other[1] == setup.readout_mode) or own
+            spec = spec._replace(maximum=in_mode.value + math.log(MAX_GOOD_FWHM_RATIO))
+        return _blend_with_prior(spec, own, own.n, spec.prior_scatter)
+
+    def _learn_from_all_filters(self, quantity: BaselineQuantity) -> Baseline | None:
+        """Return the baseline of all exposures with these optics, or the prior. On other optics, nothing is usual yet."""
+        spec = quantity.value
+        optics = Optics.from_mode_name(self._night.features.setup.readout_mode)
+        pooled = self._combine_nights(quantity, lambda other: Optics.from_mode_name(other[1]) == optics)
+        if pooled is None:
             return None if spec.prior is None else Baseline(value=spec.prior, scatter=spec.prior_scatter)
+
         # Other filters have a different PSF and background, so a baseline from them keeps the full prior scatter.
-        prior_scatter = spec.filter_scatter if pooled.n >= MIN_BASELINE_EXPOSURES else None
-        return _blend_with_prior(spec, pooled, 1, prior_scatter or spec.prior_scatter)
+        prior_scatter = spec.prior_scatter
+        if spec.filter_scatter and pooled.n >= MIN_BASELINE_EXPOSURES:
+            prior_scatter = spec.filter_scatter
+        return _blend_with_prior(spec, pooled, 1, prior_scatter)
 
     def _combine_nights(
         self, quantity: BaselineQuantity, is_selected: Callable[[tuple[str, str]], bool]
@@ -114,19 +130,32 @@ class UsualValues:
 
     def _combine_selected(self, quantity: BaselineQuantity, selected: frozenset[tuple[str, str]]) -> Baseline | None:
         """Return the weighted median over this night and the recent ones. No night counts more than `MAX_NIGHT_WEIGHT`."""
-        table, tonight = self._night.table, self.tonight(quantity)
-        if (selected & self._rows_tonight.keys()) - {self._night.features.setup.configuration}:
-            rows = np.logical_or.reduce([rows for key, rows in self._rows_tonight.items() if key in selected])
-            tonight = summarise_quantity(quantity, table, rows)
-        newest_first = (other for other in reversed(self._night.earlier_nights) if other.configuration in selected)
-        baselines = filter(None, chain([tonight], (other.quantities.get(quantity.name) for other in newest_first)))
-        nights = list(islice(baselines, N_RECENT_NIGHTS + 1))[::-1]
-        if not (weighted := [night for night in nights for _ in range(min(night.n, MAX_NIGHT_WEIGHT))]):
+        nights = self._list_recent_baselines(quantity, selected)
+        weighted = []
+        for night in nights:
+            weighted += [night] * min(night.n, MAX_NIGHT_WEIGHT)
+        if not weighted:
             return None
+
         values = [night.value for night in weighted]
-        variance = statistics.fmean([night.scatter**2 for night in weighted])
-        scatter = math.hypot(measure_scatter(values), math.sqrt(variance))
+        within_nights = math.sqrt(statistics.fmean([night.scatter**2 for night in weighted]))
+        scatter = math.hypot(measure_scatter(values), within_nights)
         return Baseline(value=statistics.median_low(values), scatter=scatter, n=sum(night.n for night in nights))
+
+    def _list_recent_baselines(
+        self, quantity: BaselineQuantity, selected: frozenset[tuple[str, str]]
+    ) -> list[Baseline]:
+        """Return the baselines of the recent nights and of this one in some configurations, oldest first."""
+        tonight = self.tonight(quantity)
+        used_tonight = selected & self._rows_tonight.keys()
+        if used_tonight - {self._night.features.setup.configuration}:
+            rows = np.logical_or.reduce([self._rows_tonight[key] for key in used_tonight])
+            tonight = summarise_quantity(quantity, self._night.table, rows)
+
+        nights = (other for other in reversed(self._night.earlier_nights) if other.configuration in selected)
+        earlier = (night.quantities.get(quantity.name) for night in nights)
+        newest_first = filter(None, chain([tonight], earlier))
+        return list(islice(newest_first, N_RECENT_NIGHTS + 1))[::-1]
 
 
 def inflate_scatter(scatter: float, n: int, inflation: float = SMALL_SAMPLE_INFLATION) -> float:
@@ -136,8 +165,9 @@ def inflate_scatter(scatter: float, n: int, inflation: float = SMALL_SAMPLE_INFL
 
 def _blend_with_prior(spec: QuantitySpec, measured: Baseline, n_effective: int, prior_scatter: float) -> Baseline:
     """Return a baseline whose scatter moves from the prior to the measured one as exposures accumulate."""
-    scatter = inflate_scatter(
-        measured.scatter, measured.n, SEEING_INFLATION if spec.is_log_fwhm else SMALL_SAMPLE_INFLATION
-    )
-    scatter = math.sqrt(scatter**2 + prior_scatter**2 * math.exp(-(n_effective - 1) / PRIOR_DECAY))
+    inflation = SEEING_INFLATION if spec.is_log_fwhm else SMALL_SAMPLE_INFLATION
+    measured_scatter = inflate_scatter(measured.scatter, measured.n, inflation)
+
+    prior_weight = math.exp(-(n_effective - 1) / PRIOR_DECAY)
+    scatter = math.sqrt(measured_scatter**2 + prior_scatter**2 * prior_weight)
     return Baseline(value=min(measured.value, spec.maximum), scatter=max(scatter, spec.min_scatter), n=measured.n)
