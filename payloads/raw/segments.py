@@ -20,7 +20,8 @@ from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Amp, Box, Detector, describe_segment
 from rapid.definitions.camera.sections import parse_section as parse_section
 from rapid.definitions.camera.sections import section_size
-from rapid.definitions.exposure.fits_header import BLOCK_BYTES, CARD_BYTES, MAX_PIXELS, FitsStructure, Hdu
+from rapid.definitions.exposure.card_parsing import MAX_PIXELS
+from rapid.definitions.exposure.fits_header import BLOCK_BYTES, CARD_BYTES, FitsStructure, Hdu
 from rapid.errors import CorruptRawError, UnlikeCameraError
 
 MAX_TABLE_COLUMNS = 999

@@ -16,8 +16,8 @@ from xml.parsers import expat
 import numpy as np
 from numpy.typing import NDArray
 
+from rapid.definitions.exposure.card_parsing import INTEGRATED_IMAGES, INTEGRATED_IMAGES_KEY, MAX_PIXELS, parse_value
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, CardValue, header
-from rapid.definitions.exposure.fits_header import INTEGRATED_IMAGES, INTEGRATED_IMAGES_KEY, MAX_PIXELS, parse_value
 from rapid.definitions.exposure.xisf_blocks import read_block
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
 

@@ -9,7 +9,7 @@ from astropy.io import fits
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from rapid.definitions.exposure import compressed_files, fits_header
+from rapid.definitions.exposure import card_parsing, compressed_files, fits_header
 from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import CorruptRawError, EmptyRawError, NotFitsError, RapidError, RawError, TruncatedRawError
@@ -177,7 +177,7 @@ def test_a_header_without_end_stops_at_its_limit(monkeypatch):
 
 
 def test_a_text_continued_without_end_stops_growing(monkeypatch):
-    monkeypatch.setattr(fits_header, "MAX_TEXT_LENGTH", 300)
+    monkeypatch.setattr(card_parsing, "MAX_TEXT_LENGTH", 300)
     cards = ("LONG    = '&'", *["CONTINUE  '" + "x" * 60 + "&'"] * 50)
     text = scan(header_bytes({"SIMPLE": True, "BITPIX": 8, "NAXIS": 0}, cards)).primary["LONG"]
     assert 300 <= len(text) < 400
