@@ -24,10 +24,10 @@ from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
-from replay.simulated.cluster_plan import ClusterLoad, fit_costs, simulate_latency
-from replay.simulated.job_costs import load_costs
+from replay.simulated.job_costs import fit_costs, load_costs
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import NightPlan
+from replay.simulated.queue_simulation import ClusterLoad, simulate_latency
 
 CAMERA = "TestCam205"
 TIMEOUT_S = 300.0

@@ -337,8 +337,9 @@ def plan(
 
     from rapid.definitions.camera.models import DetectorPurpose
     from rapid.definitions.patterns.pattern import parse_pattern
-    from replay.simulated.cluster_plan import WAVEFRONT_DEADLINE_S, ClusterLoad, Nodes, plan_cluster, plan_wavefronts
+    from replay.simulated.cluster_plan import WAVEFRONT_DEADLINE_S, plan_cluster, plan_wavefronts
     from replay.simulated.job_costs import load_costs, load_wavefront_costs
+    from replay.simulated.queue_simulation import ClusterLoad, Nodes
 
     camera_definition = Stores(camera).camera
     n_detectors = len(parse_pattern(pattern).detectors(camera_definition))

@@ -18,16 +18,9 @@ from rapid.system.cluster.models import Pod, Workload, WorkloadKind
 from rapid.system.cluster.rollout import choose_canary
 from rapid.system.cluster.status import make_cluster_status
 from rapid.system.elastic import read_policies
-from replay.simulated.cluster_plan import (
-    ClusterLoad,
-    JobCosts,
-    Nodes,
-    fit_costs,
-    plan_cluster,
-    simulate_latency,
-    simulate_queue,
-)
-from replay.simulated.job_costs import load_costs
+from replay.simulated.cluster_plan import plan_cluster
+from replay.simulated.job_costs import JobCosts, fit_costs, load_costs
+from replay.simulated.queue_simulation import ClusterLoad, Nodes, simulate_latency, simulate_queue
 
 POLICY = ScalingPolicy(
     group="g", pools=("science",), min_workers=2, max_workers=20, drain_s=100.0, max_step=6, scale_down_after=3
