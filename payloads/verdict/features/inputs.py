@@ -10,6 +10,8 @@ from payloads import quantiles
 from payloads.measured import as_finite_float
 from payloads.quality.area_grid import Array
 from payloads.verdict.features.models import Features
+from payloads.verdict.features.units import refer_gain_to_camera
+from rapid.definitions.camera.models import Camera
 
 
 class SummaryLike(Protocol):
@@ -69,10 +71,15 @@ def read_column(rows: Sequence[DetectorLike], metric: str) -> Array:
     return np.array([as_finite_float(row.metrics.get(metric)) for row in rows], dtype=np.float64)
 
 
-def read_gain(rows: Sequence[DetectorLike]) -> float | None:
-    """Return the median gain that was applied to the amplifiers [electron/ADU]; None if it is not recorded."""
+def read_gain(rows: Sequence[DetectorLike], camera: Camera) -> float | None:
+    """Return the median gain that was applied [electron/ADU], as `refer_gain_to_camera` gives it; None if unknown."""
     gains = [amp.get("gain_electron_per_adu") for row in rows for amp in row.amps.values()]
-    return finite_median(np.array(gains, dtype=np.float64)) or None
+    gain = finite_median(np.array(gains, dtype=np.float64))
+    if not gain:
+        return None
+    provenance = getattr(rows[0], "provenance", None)
+    corrections = provenance.calibs if provenance else ()
+    return refer_gain_to_camera(gain, camera, (row.detector for row in rows), corrections=corrections)
 
 
 def finite_median(values: Array) -> float | None:

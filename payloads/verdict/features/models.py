@@ -304,6 +304,9 @@ class ExposureSetup(StoredRecord):
     pixel_arcsec: float
     unbinned_pixel_arcsec: float | None = Field(default=None, description="The scale in the camera definition.")
     gain: float | None = Field(default=None, description="Median gain that was applied [electron/ADU].")
+    is_gain_of_camera: bool = Field(
+        default=False, description="Whether the gain refers to all CCDs. In old records, it is of the processed ones."
+    )
     has_pixel_scale: bool = Field(default=True, description="If false, all sizes in arcsec are really in pixels.")
     field_arcsec: float = Field(description="The shorter side of the field.")
     has_hexapod: bool = False

@@ -108,7 +108,7 @@ class _Stars:
         indices, x_mm, y_mm, mag, core_mag = table[:, np.argsort(table[4], kind="stable")]
         row_indices, field_deg = indices.astype(np.intp), focal_plane_to_field_angle(camera, x_mm, y_mm)
         plane, error_mag = pointing.to_plane(*field_deg), _predict_errors(rows, row_indices, mag, exposure_time_s)
-        return cls(row_indices, plane, mag, core_mag, error_mag, np.column_stack(field_deg), read_gain(rows))
+        return cls(row_indices, plane, mag, core_mag, error_mag, np.column_stack(field_deg), read_gain(rows, camera))
 
     def at_gain(self, gain: float | None) -> "_Stars":
         """Return the stars with the magnitudes that another gain would have given."""

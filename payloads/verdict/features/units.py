@@ -2,14 +2,19 @@
 
 import math
 import statistics
+from collections.abc import Container, Iterable
 from typing import TypeVar
 
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, ExposureSetup, Features, StoredRecord, Units
 from payloads.verdict.identity_cache import cache_by_identity
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout import GAIN_TOLERANCE, Optics, remove_optics
+from rapid.definitions.camera.readout_modes import camera_in_mode
 
 RecordT = TypeVar("RecordT", bound=StoredRecord)
+
+MIN_REPRESENTATIVE_FRACTION = 0.9
+"""Fraction of a camera's CCDs whose measured gains can stand for those of all."""
 
 
 def find_ratio(present: float | None, earlier: float | None) -> float:
@@ -41,7 +46,43 @@ def find_present_units(setup: ExposureSetup, camera: Camera) -> Units:
 
 @cache_by_identity
 def _find_nominal_gain(camera: Camera) -> float:
-    return statistics.median(amp.gain for number in camera.science_ids for amp in camera.by_id[number].amps)
+    return _find_median_gain(camera, camera.science_ids)
+
+
+def _find_median_gain(camera: Camera, detectors: Iterable[int]) -> float:
+    return statistics.median(amp.gain for number in detectors for amp in camera.by_id[number].amps)
+
+
+def refer_gain_to_camera(
+    gain: float, camera: Camera, detectors: Iterable[int], *, corrections: Container[str]
+) -> float | None:
+    """Convert the median gain of some CCDs to that of all, so that another choice of CCDs is not a corrected gain.
+
+    Return None if the definition does not say how they compare, because its gains were not the ones applied.
+    """
+    processed = camera.science_ids.intersection(detectors)
+    if not processed or processed == camera.science_ids:
+        return gain
+
+    defined_gain = _find_median_gain(camera, processed)
+    if math.isclose(gain, defined_gain, rel_tol=GAIN_TOLERANCE) and "ptc" not in corrections:
+        return _find_nominal_gain(camera)
+
+    is_guess = any(amp.is_guess for number in processed for amp in camera.by_id[number].amps)
+    is_representative = len(processed) >= MIN_REPRESENTATIVE_FRACTION * len(camera.science_ids)
+    if (is_guess or "ptc" in corrections) and not is_representative:
+        return None
+    return gain * _find_nominal_gain(camera) / defined_gain
+
+
+def with_gain_of_camera(record: Features, camera: Camera, detectors: Iterable[int]) -> Features:
+    """Return an old record, which was measured on ``detectors``, with a gain that refers to all CCDs."""
+    setup = record.setup
+    if setup.is_gain_of_camera or setup.gain is None:
+        return record
+    camera = camera_in_mode(camera, setup.readout_mode)
+    gain = refer_gain_to_camera(setup.gain, camera, detectors, corrections=setup.corrections or ())
+    return record.model_copy(update={"setup": setup.model_copy(update={"gain": gain, "is_gain_of_camera": True})})
 
 
 def convert_to_camera(record: Features, camera: Camera) -> Features:

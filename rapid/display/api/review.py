@@ -15,7 +15,7 @@ from rapid.display.api.routes import DayObs
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.summaries import read_hindsight
 from rapid.documents import NoExtraFieldsModel
-from rapid.errors import BadRequestError, NotFoundError
+from rapid.errors import BadRequestError
 from rapid.reports.limit_trials import GENEROUS_LIMITS, LimitTrial, LimitTrials
 from rapid.stores.nightlog.models import MAX_TEXT_LENGTH
 from rapid.stores.nightlog.store import NightLog
@@ -79,11 +79,7 @@ def review_routes(archive: NightArchive) -> APIRouter:
     @router.post("/grades", status_code=201, summary="Grade several exposures")
     async def grade(day_obs: DayObs, request: GradeRequest, user: Author) -> LogEntryIds:
         """Write an entry for each exposure into the night log. Send the response to `retractions` to undo this."""
-        marks = {row.exposure_id: row.headline.mark.value for row in (await archive.night(day_obs)).exposures}
-        if unknown := set(request.exposure_ids) - marks.keys():
-            raise NotFoundError("exposure", min(unknown), owner=f"the night of {day_obs}")
-        grades = {judgement.value: judgement for judgement in Judgement}
-        computed = {exposure_id: grades.get(marks[exposure_id]) for exposure_id in request.exposure_ids}
+        computed = await archive.read_shown_grades(day_obs, request.exposure_ids)
         author, now = name_observer(user), datetime.now(UTC)
         entry_ids = await asyncio.to_thread(
             log.grade, camera, computed, request.verdict, author=author, now=now, text=request.text

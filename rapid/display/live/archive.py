@@ -31,6 +31,7 @@ from rapid.display.models import (
 )
 from rapid.errors import NotFoundError, StoreError
 from rapid.stores.nightlog.hindsight import Hindsight
+from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.products.naming import night_key
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord
 from rapid.stores.results.named_exposures import find_night_of_date
@@ -218,8 +219,22 @@ class NightArchive:
 
     async def judgement(self, exposure_id: int) -> Judgement | None:
         """Return the grade of an exposure, or None if it has no verdict yet. Raises `NotFoundError`."""
-        verdict = (await self.verdict(exposure_id)).verdict
-        return None if verdict is None else verdict.judgement
+        grades = await self.read_shown_grades(exposure_id_to_day_obs(exposure_id), [exposure_id])
+        return grades[exposure_id]
+
+    async def read_shown_grades(self, day_obs: int, exposure_ids: Iterable[int]) -> dict[int, Judgement | None]:
+        """Return the computed grades that the pages show now, without judging anything. Raises `NotFoundError`."""
+        hindsight = self.reader.hindsight.get_cached(day_obs)
+        grades = {}
+        for exposure_id in exposure_ids:
+            versions = [summary for summary in await self.versions(exposure_id) if summary.day_obs == day_obs]
+            is_live = day_obs == self.reader.night.day_obs and exposure_id in self.reader.night.exposures
+            if not versions and not is_live:
+                raise NotFoundError("exposure", exposure_id, owner=f"the night of {day_obs}")
+            processed = [summary for summary in versions if summary.imported_from is None]
+            shown = hindsight.revise(select_main_pipeline_summaries(reversed(processed or versions)))
+            grades[exposure_id] = next((summary.verdict.judgement for summary in shown if summary.verdict), None)
+        return grades
 
     async def results(self, exposure_id: int, **selection: Any) -> list[DetectorResult]:
         """Return the stored results of an exposure; ``detector`` or ``pipeline`` selects some of them."""

@@ -13,7 +13,7 @@ from pathlib import Path
 import sqlalchemy as sa
 import structlog
 
-from payloads.verdict.features.units import find_factors, find_present_units
+from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
 from payloads.verdict.verdict import Verdict
 from rapid.errors import ConfigurationError
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
@@ -110,14 +110,16 @@ def judge_summaries(
 
 
 def _find_unit_factors(results: ResultsStore, summaries: Sequence[ExposureSummary]) -> dict[int, tuple[float, float]]:
-    measured = {summary.exposure for summary in summaries if summary.imported_from is None}
+    measured = [summary for summary in summaries if summary.imported_from is None]
     if not measured or (camera := find_camera(summaries[0].camera)) is None:
         return {}
-    records = FeatureStore(results.engine).night(summaries[0].camera, summaries[0].day_obs, run=summaries[0].run)
-    factors = {one.exposure_id: find_factors(one.setup.units, find_present_units(one.setup, camera)) for one in records}
-    return {
-        exposure_id: pair for exposure_id, pair in factors.items() if exposure_id in measured and pair != (1.0, 1.0)
-    }
+    store = FeatureStore(results.engine)
+    factors = {}
+    for summary in measured:
+        if record := store.get(summary):
+            setup = with_gain_of_camera(record, camera, summary.finished).setup
+            factors[summary.exposure] = find_factors(setup.units, find_present_units(setup, camera))
+    return {exposure_id: pair for exposure_id, pair in factors.items() if pair != (1.0, 1.0)}
 
 
 @dataclass(frozen=True)

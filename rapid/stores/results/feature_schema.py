@@ -47,6 +47,7 @@ exposure_features = Table(
     Column("n_stars", Integer, nullable=False),
     Column("system", BigInteger),  # the photometric reference: the star catalogue, or a reference exposure's id
     Column("dimming_mag", Float),
+    Column("summary_version", Integer),  # of the summary that the features were extracted from
     Column("document", JSON, nullable=False),
     Index("ix_exposure_features_night", *SERIES_KEY_COLUMNS, "day_obs", "exposure"),
     Index("ix_exposure_features_pointing", "camera", "configuration", "dec_deg"),

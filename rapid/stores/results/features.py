@@ -65,6 +65,9 @@ DarkSkies = tuple[tuple[str, float], ...]
 _FEATURES, _NIGHTS = exposure_features.c, night_baselines.c
 _DOCUMENTS = sa.select(_FEATURES.exposure, cast_to_text(_FEATURES.document))
 _BY_IDS = _DOCUMENTS.where(in_series(exposure_features), _FEATURES.exposure.in_(sa.bindparam("ids", expanding=True)))
+_VERSION = sa.select(_FEATURES.summary_version).where(
+    in_series(exposure_features), _FEATURES.exposure == sa.bindparam("exposure")
+)
 _CLEAREST = (
     sa.select(_FEATURES.exposure)
     .where(
@@ -161,18 +164,24 @@ class FeatureStore(SqlStore):
         self._records.setdefault(series, {})[summary.exposure] = features
 
     def put(self, summary: ExposureSummary, features: Features) -> None:
-        """Store the features of an exposure, and update the baselines of its night."""
+        """Store the features of an exposure and its night's baselines, unless a later summary has already done so."""
         self.hold(summary, features)
-        series, nights = SeriesKey.of(summary), [*self._renewed, self.learn(summary, features.setup.configuration)]
-        row = make_features_row(series, features) | {"exposure": summary.exposure, "day_obs": summary.day_obs}
+        series, listing = SeriesKey.of(summary), self._list_night(summary)
+        nights = [*self._renewed, self.learn(summary, features.setup.configuration)]
+        self._listings, self._records, self._baselines, self._renewed = {}, {}, {}, []
+
+        key = series._asdict() | {"exposure": summary.exposure}
+        row = make_features_row(series, features) | key | {"day_obs": summary.day_obs}
         with self._begin("cannot write exposure_features") as connection:
-            upsert(connection, exposure_features, [row], (*SERIES_KEY_COLUMNS, "exposure"))
+            self._lock(connection, summary.exposure)
+            if (connection.execute(_VERSION, key).scalar() or 0) > summary.version:
+                return
+            upsert(connection, exposure_features, [row | {"summary_version": summary.version}], tuple(key))
             for night in nights:
                 keys = (*SERIES_KEY_COLUMNS, "day_obs", "configuration")
                 upsert(connection, night_baselines, [make_baselines_row(series, night)], keys)
-        FeatureListing(self.engine).keep(series, summary.day_obs, self._list_night(summary))
+        FeatureListing(self.engine).keep(series, summary.day_obs, listing)
         DeepestExposures(self.engine).notice(series, summary.exposure)
-        self._listings, self._records, self._baselines, self._renewed = {}, {}, {}, []
 
     def night(self, camera: str, day_obs: int, *, run: str = "prompt", pipeline: str | None = None) -> list[Features]:
         """Return the features of all exposures of a night, oldest first; by default of all pipelines."""

@@ -52,6 +52,7 @@ ADDITIONS: Mapping[str, Callable[[sa.Connection], None] | None] = {
     "forgotten fields and nights": None,
     "written files": None,
     "limits of observers": None,
+    "versions of features": None,
 }
 """Tables and columns that were added after revision `NEWEST_REVISION`, by a name for each change, oldest first.
 

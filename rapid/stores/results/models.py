@@ -251,6 +251,11 @@ class ExposureSummary(NoExtraFieldsModel):
         return self.timings.get("mosaic_s") == 0.0
 
     @property
+    def finished(self) -> frozenset[int]:
+        """The detectors that have a result."""
+        return frozenset(number for number, status in self.detectors.items() if status.state is DetectorState.FINISHED)
+
+    @property
     def not_arrived(self) -> frozenset[int]:
         """The detectors whose raws have not arrived."""
         return frozenset(number for number, status in self.detectors.items() if status.state is DetectorState.WAITING)

@@ -16,7 +16,7 @@ from payloads.verdict.dark_sky import with_dark_sky
 from payloads.verdict.features.extract import extract_features, read_setup
 from payloads.verdict.features.inputs import ReferenceExposure
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
-from payloads.verdict.features.units import convert_to_camera
+from payloads.verdict.features.units import convert_to_camera, with_gain_of_camera
 from payloads.verdict.grades import SEVERITY
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.judge import is_judged_by_features, select_science
@@ -247,8 +247,10 @@ def _judge_night(
 ) -> Iterator[tuple[ExposureSummary, Verdict | None]]:
     for summary in summaries:
         stored = series.store.get(summary) if summary.imported_from is None else None
-        if camera and stored and (converted := convert_to_camera(stored, camera)) is not stored:
-            series.store.hold(summary, converted)
+        if camera and stored:
+            converted = convert_to_camera(with_gain_of_camera(stored, camera, summary.finished), camera)
+            if converted is not stored:
+                series.store.hold(summary, converted)
     for summary in summaries:
         features, verdict = series.store.get(summary), None
         try:

@@ -115,6 +115,31 @@ def test_each_key_after_a_click_grades_another_star(open_page, stage, url):
 
 
 @pytest.mark.browser
+def test_the_page_shows_unsaved_grades_and_asks_before_it_is_left(open_page, stage, url):
+    page = open_page(f"{url}/night/{DAY_OBS}#token={TOKEN}", width=1366, height=768)
+    may_leave = "dispatchEvent(new Event('beforeunload', {cancelable: true}))"
+    expect(page.locator("#count")).to_have_text("12")
+    page.evaluate("""() => {
+        const send = fetch;
+        window.fetch = (address, options) => options?.method !== "POST" || window.fail
+            ? send(address, options)
+            : new Promise((_, reject) => { window.fail = () => reject(new Error("no connection")); });
+    }""")
+    for key in ("ArrowDown", "b", "b"):
+        page.keyboard.press(key)
+    expect(page.locator("#review output")).to_have_text("Saving 2 changes…")
+    assert not page.evaluate(may_leave)
+
+    page.evaluate("fail()")
+    expect(page.locator("#review output")).to_have_text("000011 graded Bad · ✕ Grade again: 000012")
+    for key in ("ArrowUp", "ArrowUp", "b"):
+        page.keyboard.press(key)
+    expect(page.locator("#review output")).to_have_text("000012 graded Bad")
+    assert page.evaluate(may_leave)
+    assert read_grades(stage) == {12: "bad", 11: "bad"}
+
+
+@pytest.mark.browser
 def test_now_gets_new_hindsight_without_asking(open_page, stage, serve, monkeypatch):
     monkeypatch.setattr("rapid.display.live.summaries.RENEW_S", 0.05)
     page = open_page(serve(stage.settings))

@@ -161,3 +161,11 @@ def test_a_corrected_gain_is_no_cloud(results):
         )
         assert not summary.verdict.reason
     assert not summary.verdict.unchecked
+
+
+def test_the_features_of_an_older_summary_do_not_replace_newer_ones(results):
+    store = stored.FeatureStore(results.engine)
+    summary, final = make_summary(1), make_features(0, fwhm=3.0)
+    store.put(summary.model_copy(update={"version": 2}), final)
+    store.put(summary, make_features(0, fwhm=9.0))
+    assert store.get(summary) == final

@@ -5,7 +5,8 @@ import contextlib
 import numpy as np
 import pytest
 
-from payloads.verdict.features.units import find_present_units
+from payloads.verdict.features.inputs import DetectorRow, read_gain
+from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
 from payloads.verdict.judge import NO_PIXEL_SCALE
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.nightlog.hindsight import judge_whole_night
@@ -57,3 +58,20 @@ def test_setting_the_scale_and_the_gain_afterwards_equals_having_had_them(seed, 
 def test_a_fwhm_that_misses_a_limit_narrowly_is_not_shown_as_equal_to_it():
     verdict = judge_last([make_features(0, fwhm=3.02, setup={"limits": {"image_quality": 3.0}})])
     assert "FWHM 3.02″ (your limit 3.00″)" in verdict.reason
+
+
+@pytest.mark.parametrize("detectors", [(0, 1, 2), (93, 94, 95)])
+@pytest.mark.parametrize("correction", [1.0, 1.25])
+def test_only_a_corrected_gain_converts_charges_whichever_ccds_were_processed(detectors, correction):
+    camera = load_camera("LSSTCam")
+    gains = {number: {amp.name: amp.gain / correction for amp in camera.by_id[number].amps} for number in detectors}
+    rows = [
+        DetectorRow(number, {}, {name: {"gain_electron_per_adu": gain} for name, gain in amps.items()})
+        for number, amps in gains.items()
+    ]
+    new = make_features(0, setup={"gain": read_gain(rows, camera), "is_gain_of_camera": True})
+    old = make_features(0, setup={"gain": np.median([list(amps.values()) for amps in gains.values()])})
+
+    for record in (new, old):
+        setup = with_gain_of_camera(record, camera, detectors).setup
+        assert find_factors(setup.units, find_present_units(setup, camera))[1] == pytest.approx(correction)

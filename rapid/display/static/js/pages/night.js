@@ -385,7 +385,7 @@ startShell({
     ArrowRight: (event) => review.move(1, event.shiftKey), ArrowLeft: (event) => review.move(-1, event.shiftKey),
     ArrowDown: (event) => move(1, event), j: (event) => move(1, event), ArrowUp: (event) => move(-1, event), k: (event) => move(-1, event),
     PageDown: () => move(page()), PageUp: () => move(-page()), Home: () => move(-1e9), End: () => move(1e9),
-    Enter: () => review.cursor && go(`/exposure/${review.cursor}`),
+    Enter: () => review.cursor && review.sending.then(() => go(`/exposure/${review.cursor}`)),
     "/": () => $("#table thead input")?.focus(),
   },
 });

@@ -8,6 +8,9 @@ import { pluralize } from "../shared/titles.js";
 
 /** @import { ExposureRow } from "../shared/types.js" */
 
+/** The number of exposures with an unsaved grade that are named. */
+const MAX_NAMED = 5;
+
 export const REVIEW_KEYS = [
   ["I", "show the stars or the table"],
   ["G  U  B", "grade the selection, or else this exposure: Good, Usable or Bad"],
@@ -37,6 +40,8 @@ export class Review {
   /** @type {?number} The exposure that the keys act on. */ cursor = null;
   /** @type {{entries: object, text: string}[]} What can be undone, the latest last. */ done = [];
   /** Changes are sent one after the other, so that fast keys keep their order. */ sending = Promise.resolve();
+  /** The number of changes that the display has not confirmed yet. */ nSending = 0;
+  /** @type {Map<number, string>} The names of the exposures whose last grade could not be saved. */ failed = new Map();
   outcome = "";
 
   /**
@@ -61,6 +66,9 @@ export class Review {
       button.addEventListener("click", () => this.keys[button.value]());
     }
     addEventListener("keydown", (event) => event.key === "Escape" && this.select([]));
+    addEventListener("beforeunload", (event) => {
+      if (this.nSending || this.failed.size) event.preventDefault();
+    });
   }
 
   get position() {
@@ -126,7 +134,13 @@ export class Review {
     const text = `${subject} graded ${verdict[0].toUpperCase()}${verdict.slice(1)}`;
     const body = { exposure_ids: targets.map((row) => row.exposure_id), verdict };
     this.send(async () => {
-      this.done.push({ entries: await change("POST", `${this.url}/grades`, body), text });
+      try {
+        this.done.push({ entries: await change("POST", `${this.url}/grades`, body), text });
+      } catch (error) {
+        for (const row of targets) this.failed.set(row.exposure_id, row.short_name);
+        throw error;
+      }
+      for (const row of targets) this.failed.delete(row.exposure_id);
       return text;
     });
   }
@@ -143,11 +157,28 @@ export class Review {
 
   /** @param {() => Promise<string>} request Resolves to what it has done. */
   send(request) {
+    this.nSending += 1;
+    this.update();
     this.sending = this.sending.then(async () => {
       this.outcome = await request().catch((error) => `✕ Not saved: ${errorMessage(error)}`);
+      this.nSending -= 1;
       this.update();
       this.listeners.onGrade();
     });
+  }
+
+  /** What is selected or was done last, and what is not saved. */
+  get status() {
+    const parts = [];
+    if (this.selected.size) parts.push(`${this.selected.size} selected`);
+    if (this.nSending) parts.push(`Saving ${pluralize(this.nSending, "change")}…`);
+    if (!parts.length) parts.push(this.outcome);
+    if (this.failed.size) {
+      const names = [...this.failed.values()];
+      const rest = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : "";
+      parts.push(`✕ Grade again: ${names.slice(0, MAX_NAMED).join(", ")}${rest}`);
+    }
+    return parts.join(" · ");
   }
 
   update() {
@@ -157,7 +188,7 @@ export class Review {
     for (const button of this.bar.querySelectorAll("button"))
       button.disabled = !(isEnabled[button.value] ?? hasTargets);
     setText(find("[value=a]", this.bar), this.selected.size ? "Select none" : "Select all");
-    setText(find("output", this.bar), this.selected.size ? `${this.selected.size} selected` : this.outcome);
+    setText(find("output", this.bar), this.status);
     this.listeners.onSelect();
   }
 }
