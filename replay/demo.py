@@ -35,9 +35,9 @@ from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, StoreError
 from rapid.head.calibs.decide import MIN_SEQUENCE_LENGTH
+from rapid.judging.hindsight import judge_whole_night
 from rapid.reports.page import render_report
 from rapid.reports.report import night_report
-from rapid.stores.nightlog.hindsight import judge_whole_night
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import load_and_register_camera

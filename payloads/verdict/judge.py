@@ -60,7 +60,7 @@ def judge(
     auxiliary: Mapping[str, Any] | None = None,
     is_provisional: bool = False,
 ) -> Verdict | None:
-    """Return the verdict on an exposure without any baselines. `rapid.stores.results.verdicts` adds the earlier exposures.
+    """Return the verdict on an exposure without any baselines. `rapid.judging.verdicts` adds the earlier exposures.
 
     The parameters are those of `payloads.verdict.features.extract.extract_features`.
 

@@ -86,8 +86,8 @@ def report(
 
 
 def _report_night(stores: Stores, day_obs: int) -> "NightReport":
+    from rapid.judging.hindsight import HindsightCache
     from rapid.reports.report import night_report
-    from rapid.stores.nightlog.hindsight import HindsightCache
 
     requirements = find_requirements(stores)
     hindsight = HindsightCache(stores.results, stores.camera.name, requirements=requirements).get(day_obs)
@@ -143,7 +143,7 @@ def judge(
     Example: rapid night judge 20261120 --requirements limits.yaml
     """
     from rapid.definitions.exposure.names import name_exposure
-    from rapid.stores.results.verdicts import judge_stored_night
+    from rapid.judging.verdicts import judge_stored_night
 
     is_default_night = day_obs is None
     day_obs = choose_night(stores, day_obs)

@@ -121,7 +121,7 @@ def apply_hindsight(
     results: "ResultsStore", summaries: "list[ExposureSummary]", settings: "RoleSettings"
 ) -> "list[ExposureSummary]":
     """Return some summaries of one night with the verdicts that the pages show."""
-    from rapid.stores.nightlog.hindsight import judge_summaries
+    from rapid.judging.hindsight import judge_summaries
     from rapid.system.running_system import recall_requirements
 
     try:

@@ -37,7 +37,7 @@ def grade(
     """
     from payloads.verdict.verdict import Judgement
     from rapid.definitions.exposure.ids import exposure_id_to_day_obs
-    from rapid.stores.nightlog.hindsight import HindsightCache
+    from rapid.judging.hindsight import HindsightCache
     from rapid.stores.nightlog.night import load_compact_exposure_summaries, select_main_pipeline_summaries
     from rapid.stores.nightlog.store import NightLog
 

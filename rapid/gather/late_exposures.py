@@ -15,12 +15,12 @@ import structlog
 
 from rapid.definitions.exposure.models import ImageType
 from rapid.gather.additions import add_to_published
+from rapid.judging.verdicts import judge_with_hindsight, judge_with_new_history
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.products.summary_document import put_summary
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.results.verdicts import judge_with_hindsight, judge_with_new_history
 
 log = structlog.get_logger()
 

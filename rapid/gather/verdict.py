@@ -9,11 +9,11 @@ import structlog
 from payloads.verdict.verdict import Judgement, NotMeasured, Verdict
 from rapid.errors import RapidError, Retry
 from rapid.gather.sweep import add_recognised_sweep
+from rapid.judging.verdicts import N_NEARBY_SUMMARIES, judge_again, judge_summary
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.products.summary_document import put_summary
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.results.verdicts import N_NEARBY_SUMMARIES, judge_again, judge_summary
 
 log = structlog.get_logger()
 

@@ -13,6 +13,7 @@ import structlog
 
 from payloads.mount.metrics import IMAGE_MOTION_METRIC, add_fwhm_share, get_time_span
 from rapid.base.text.plurals import pluralize
+from rapid.judging.verdicts import judge_again
 from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, read_mount
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.publish.delivery import ResultsDestination
@@ -21,7 +22,6 @@ from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.results.verdicts import judge_again
 
 log = structlog.get_logger()
 

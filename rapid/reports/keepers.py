@@ -23,7 +23,7 @@ from rapid import __version__
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import NotFoundError, StoreError
-from rapid.stores.nightlog.hindsight import judge_whole_night
+from rapid.judging.hindsight import judge_whole_night
 from rapid.stores.nightlog.night import grade_night, load_compact_exposure_summaries, select_main_pipeline_summaries
 from rapid.stores.products.naming import make_grades_key
 from rapid.stores.products.store import ProductsStore

@@ -12,13 +12,13 @@ from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.limits import make_check
 from payloads.verdict.verdict import Check
 from rapid.documents import FrozenModel
+from rapid.judging.verdicts import revise_verdicts
 from rapid.stores.nightlog.models import collect_overrides
 from rapid.stores.nightlog.night import load_compact_exposure_summaries, select_main_pipeline_summaries
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.observer_input import read_observer_input
 from rapid.stores.results.observer_limits import ObserverLimitStore, make_requirement
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.results.verdicts import revise_verdicts
 
 GENEROUS_LIMITS = {
     LimitedQuantity.IMAGE_QUALITY: 1e4,

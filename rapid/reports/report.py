@@ -22,12 +22,12 @@ from rapid.definitions.exposure.times import as_utc, day_obs_at
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
+from rapid.judging.hindsight import Hindsight
 from rapid.reports.corrections import observer_verdicts
 from rapid.reports.handover import make_handover, read_exclusions
 from rapid.reports.report_models import FailureCount, MissingReport, NightReport, Regraded
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
-from rapid.stores.nightlog.hindsight import Hindsight
 from rapid.stores.nightlog.models import collect_flags
 from rapid.stores.nightlog.night import NOT_MISSING, Night, grade_night, load_compact_exposure_summaries
 from rapid.stores.nightlog.night import select_main_pipeline_summaries as select_main_pipeline_summaries

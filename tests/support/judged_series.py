@@ -10,10 +10,10 @@ from payloads.verdict.features.models import Features
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.store import load_camera
+from rapid.judging.series import SeriesJudge
+from rapid.judging.verdicts import judge_summary, judge_with_hindsight
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.series import SeriesJudge
 from rapid.stores.results.store import ResultsStore, open_results
-from rapid.stores.results.verdicts import judge_summary, judge_with_hindsight
 from tests.support.records import make_summary
 
 _RUNS = map("run{}".format, itertools.count())

@@ -6,9 +6,9 @@ from typing import Any
 
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.models import Camera
+from rapid.judging.verdicts import judge_summary
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import open_results
-from rapid.stores.results.verdicts import judge_summary
 from tests.support.records import make_result, make_summary
 
 

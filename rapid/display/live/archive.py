@@ -30,7 +30,7 @@ from rapid.display.models import (
     VerdictView,
 )
 from rapid.errors import NotFoundError, StoreError
-from rapid.stores.nightlog.hindsight import Hindsight
+from rapid.judging.hindsight import Hindsight
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.products.naming import night_key
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord

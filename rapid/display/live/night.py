@@ -24,7 +24,7 @@ from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.live.table_rows import make_row
 from rapid.display.models import ExposureRow, ExposureView, LiveDetectorStatus
 from rapid.errors import NOT_A_RAW_CODES, WrongCameraError
-from rapid.stores.nightlog.hindsight import Hindsight
+from rapid.judging.hindsight import Hindsight
 from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.results.models import (
     DetectorResult,

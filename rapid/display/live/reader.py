@@ -24,7 +24,7 @@ from rapid.display.live.night import LiveNight
 from rapid.display.models import BackendHealth, ExposureUpdate, LastImage
 from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
-from rapid.stores.nightlog.hindsight import Hindsight, HindsightCache
+from rapid.judging.hindsight import Hindsight, HindsightCache
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary

@@ -6,7 +6,7 @@ from functools import partial
 
 from rapid.display.live.reader import EventReader
 from rapid.errors import RapidError, StoreError
-from rapid.stores.nightlog.hindsight import Hindsight
+from rapid.judging.hindsight import Hindsight
 from rapid.stores.results.models import ExposureSummary
 
 HINDSIGHT_TIMEOUT_S = 5.0

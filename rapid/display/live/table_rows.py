@@ -28,7 +28,7 @@ from rapid.display.live.exposure_state import LiveBatch, LiveExposure
 from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.models import CheckedValue, ExposureRow, ExposureState, LiveDetectorStatus, MissingDetector
 from rapid.documents import from_attributes
-from rapid.stores.nightlog.hindsight import Hindsight
+from rapid.judging.hindsight import Hindsight
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, Scalar
 
 WAVEFRONT_PREFIX = "wavefront_"

@@ -87,11 +87,11 @@ class EndedNights:
     def compose(self, day_obs: int, receiver: Receiver) -> ReportMessage:
         """Return the message with a night's report."""
         # These load the science code, which the publish role does not otherwise need.
+        from rapid.judging.hindsight import HindsightCache
         from rapid.reports.page import render_report
         from rapid.reports.report import night_report
         from rapid.reports.text import describe_report
         from rapid.reports.thumbnails import make_thumbnails
-        from rapid.stores.nightlog.hindsight import HindsightCache
 
         name = self.camera.name
         hindsight = HindsightCache(self._results, name, requirements=self._requirements).get(day_obs)

@@ -10,9 +10,9 @@ from payloads.verdict.judge import is_judged_by_features
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.models import Camera
+from rapid.judging.series import SeriesJudge
 from rapid.stores.results.imported import ImportedStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
-from rapid.stores.results.series import SeriesJudge
 from rapid.stores.results.store import ResultsStore
 from rapid.system.importing.summaries import make_summary
 from rapid.system.importing.visits import Visit

@@ -32,12 +32,12 @@ from rapid.head.batch_plans import expected_detectors, plan_batches
 from rapid.head.calibs.build_inputs import find_blocking_reason
 from rapid.head.calibs.decide import choose_builds
 from rapid.head.calibs.planner import BuildPlanner
+from rapid.judging.verdicts import judge_with_hindsight
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.explain import CalibUse, explain_calibs
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import CalibState, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
-from rapid.stores.results.verdicts import judge_with_hindsight
 from rapid.system.first_compilation import assist_first_compilation
 from rapid.system.limit_files import check_requirements, check_thresholds
 from rapid.system.settings import RoleSettings

@@ -13,11 +13,11 @@ from payloads.verdict.verdict import Judgement, LimitedQuantity
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind
 from rapid.cli import app
+from rapid.judging.verdicts import judge_summary
 from rapid.reports.keepers import GradedNights
 from rapid.stores.nightlog.models import collect_overrides
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.observer_limits import ObserverLimitStore
-from rapid.stores.results.verdicts import judge_summary
 from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS
 from tests.support.features import make_features

@@ -6,11 +6,11 @@ from datetime import UTC, datetime
 import numpy as np
 import pytest
 
-from rapid.stores.nightlog.hindsight import judge_whole_night
+from rapid.judging.hindsight import judge_whole_night
+from rapid.judging.verdicts import judge_stored_night, judge_summary
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.observer_input import ForgettingStore
 from rapid.stores.results.store import open_results
-from rapid.stores.results.verdicts import judge_stored_night, judge_summary
 from tests.support.features import make_features
 from tests.support.records import make_summary
 from tests.support.stored_features import store_features

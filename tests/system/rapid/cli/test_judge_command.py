@@ -21,9 +21,9 @@ import yaml
 from astropy.io import fits
 
 from rapid.cli.camera_new import write_new_camera
+from rapid.judging.verdicts import judge_stored_night
 from rapid.stores.results.models import CalibState
 from rapid.stores.results.store import open_results
-from rapid.stores.results.verdicts import judge_stored_night
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import make_plan
 from tests.compatibility.installation import Installation

@@ -12,11 +12,11 @@ from payloads.verdict.baselines import summarise_night
 from payloads.verdict.judge import judge_features
 from rapid.cli import app
 from rapid.gather.late_exposures import LaterVerdictUpdater, recompute_following_verdicts
+from rapid.judging.verdicts import judge_stored_night, judge_summary
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.products.store import open_products
 from rapid.stores.results import features as stored
 from rapid.stores.results.store import open_results
-from rapid.stores.results.verdicts import judge_stored_night, judge_summary
 from tests.support.features import make_features
 from tests.support.records import make_summary
 from tests.support.waiting import TIMEOUT_S

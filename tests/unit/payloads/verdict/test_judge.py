@@ -7,10 +7,10 @@ from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.gather.verdict import add_verdict, update_verdicts_of_exposure
+from rapid.judging.verdicts import judge_again, judge_summary
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
-from rapid.stores.results.verdicts import judge_again, judge_summary
 from tests.support.records import make_result, make_summary
 
 SCIENCE = sorted(load_camera("LSSTCam").science_ids)[::8]
@@ -98,7 +98,7 @@ def test_what_nobody_foresaw_leaves_the_verdict_open(results, monkeypatch):
     def fail(*_args, **_facts):
         raise ZeroDivisionError("a number nobody foresaw")
 
-    monkeypatch.setattr("rapid.stores.results.series.judge_features", fail)
+    monkeypatch.setattr("rapid.judging.series.judge_features", fail)
     add_verdict(summary, results, rows)
     assert summary.verdict.judgement is Judgement.CANNOT_TELL
     assert "nobody foresaw" in summary.verdict.not_measured[0].why

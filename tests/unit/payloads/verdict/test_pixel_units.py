@@ -9,9 +9,9 @@ from payloads.verdict.features.inputs import DetectorRow, read_gain
 from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
 from payloads.verdict.judge import NO_PIXEL_SCALE
 from rapid.definitions.camera.store import load_camera
-from rapid.stores.nightlog.hindsight import judge_whole_night
+from rapid.judging.hindsight import judge_whole_night
+from rapid.judging.verdicts import judge_summary
 from rapid.stores.results.store import open_results
-from rapid.stores.results.verdicts import judge_summary
 from tests.support.features import judge_last, make_features
 from tests.support.judged_series import make_summary_of
 

@@ -10,10 +10,10 @@ from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
 from rapid.gather.late_exposures import recompute_following_verdicts
 from rapid.gather.sweep import add_focus_sweep, refit_sweep
+from rapid.judging.verdicts import judge_summary
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
-from rapid.stores.results.verdicts import judge_summary
 from tests.support.records import make_result, make_summary
 
 CAMERA = load_camera("LATISS")

@@ -12,11 +12,11 @@ from payloads.night.season import weigh_exposures
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import NotFoundError
+from rapid.judging.verdicts import judge_summary
 from rapid.reports.keepers import GradedNights, graded_exposures
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results
-from rapid.stores.results.verdicts import judge_summary
 from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 from tests.unit.rapid.stores.nightlog.test_hindsight import BAD, CAMERA, GOOD, NOW, run_night
 

@@ -9,16 +9,16 @@ from typer.testing import CliRunner
 from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
+from rapid.judging import hindsight as hindsight_module
+from rapid.judging.hindsight import HindsightCache
+from rapid.judging.verdicts import judge_summary
 from rapid.reports.keepers import GradedNights, graded_exposures
-from rapid.stores.nightlog import hindsight as hindsight_module
-from rapid.stores.nightlog.hindsight import HindsightCache
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.products.store import open_products
 from rapid.stores.results.learned import LearnedStore
 from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import open_results
-from rapid.stores.results.verdicts import judge_summary
 from rapid.system.running_system import remember_requirements
 from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 

@@ -27,11 +27,11 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.errors import NotFoundError, StoreError
+from rapid.judging.series import SeriesJudge
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
 from rapid.stores.results.observer_input import ForgettingStore
 from rapid.stores.results.observer_limits import ObserverLimitStore
-from rapid.stores.results.series import SeriesJudge
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()

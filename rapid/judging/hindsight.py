@@ -16,6 +16,7 @@ import structlog
 from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
 from payloads.verdict.verdict import Verdict
 from rapid.errors import ConfigurationError
+from rapid.judging.verdicts import find_camera, revise_verdicts
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.changes_schema import night_change
 from rapid.stores.results.features import FeatureStore
@@ -24,7 +25,6 @@ from rapid.stores.results.observer_input import read_observer_input
 from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.results.store import ResultsStore
-from rapid.stores.results.verdicts import find_camera, revise_verdicts
 
 log = structlog.get_logger()
 

@@ -1,0 +1,1 @@
+"""Judge stored exposures: at their arrival, and later with hindsight."""
