@@ -1,6 +1,6 @@
 """Measure the delay from LSSTCam's last raw to its final verdict on the display, with one worker for each CCD.
 
-    python bench/bench_summit_delay.py [--ccd-s 0.37] [--ccds 189] [--exposures 5] [--arrival-s 2 0] [--beside 4b31ace8]
+    python bench/bench_summit_delay.py [--ccd-s 0.37] [--ccds 189] [--exposures 5] [--arrival-s 2 0] [--beside 780951ec]
 
 Head, Valkey, gather and display are real, as are the watched folder, SQLite and the folder of products. The workers are
 stand-ins in this process: each claims a job, stores a recorded result, and completes the job when the time of one CCD has

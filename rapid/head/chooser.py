@@ -14,7 +14,6 @@ import structlog
 from rapid.board.control.models import ControlDocument, ControlState
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import PoolLoad
-from rapid.board.dispatch.worker_stats import has_outdated_workers
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.strips import measured_fraction
 from rapid.definitions.exposure.ids import chronological_key
@@ -141,7 +140,7 @@ class ProcessingChooser:
             active_detectors = (self._camera.science_ids if expected is None else expected) - excluded.keys()
             pipeline = self._find_pipeline(info, header, control_state)
             load = NO_LOAD if pipeline is None else await self._job_queue.get_load(pipeline.pool, pipeline.name)
-            reduced_row_fraction = await self._shed_row_fraction(pipeline) if info.image_type.is_sky else 1.0
+            reduced_row_fraction = self._shed_row_fraction(pipeline) if info.image_type.is_sky else 1.0
             if reduced_row_fraction < 1:
                 # Level 1 reduces only the rows, and keeps all detectors.
                 shedding_steps = [shedding_steps[0], *shedding_steps]
@@ -184,15 +183,15 @@ class ProcessingChooser:
         except RapidError:
             return None
 
-    async def _shed_row_fraction(self, pipeline: Pipeline | None) -> float:
-        """Return the fraction of rows to measure under overload; 1 if the CCDs, pipeline or workers need all rows."""
+    def _shed_row_fraction(self, pipeline: Pipeline | None) -> float:
+        """Return the fraction of rows to measure under overload; 1 if the CCDs or the pipeline need all rows."""
         if (
             pipeline is None
             or not can_shed_rows(pipeline)
             or self._relative_job_time(SHED_ROW_FRACTION) == self._relative_job_time(1.0)
         ):
             return 1.0
-        return 1.0 if await self._job_queue.execute(has_outdated_workers) else SHED_ROW_FRACTION
+        return SHED_ROW_FRACTION
 
     def _relative_job_time(self, row_fraction: float) -> float:
         return relative_job_time(measured_fraction(self._camera.by_id[self._camera.witness_detector], row_fraction))

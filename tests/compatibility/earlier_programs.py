@@ -17,6 +17,7 @@ from typing import Any
 
 import pytest
 
+from tests.compatibility.archives import unpack
 from tests.compatibility.installation import Installation
 from tests.compatibility.read_folder import open_copy, wait_until_ready
 
@@ -44,7 +45,7 @@ def check_out(commit: str, folder: Path) -> Path:
 
 def open_site(commit: str, folder: Path) -> Installation:
     """Return a copy of a commit's data folder, with the site's plugin, pipelines, cameras and thresholds."""
-    system = open_copy(HERE / "data" / commit, folder)
+    system = open_copy(unpack(commit), folder)
     for name in ("cameras", "pipelines"):
         shutil.copytree(SITE / name, folder / name, dirs_exist_ok=True)
     system.environment |= {"PYTHONPATH": str(SITE), "RAPID_THRESHOLDS": str(SITE / "thresholds.yaml")}

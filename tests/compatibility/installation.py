@@ -11,6 +11,7 @@ from pathlib import Path
 
 CAMERA = "TinyCam2"
 SMALL_CAMERA = "NoScaleCam"
+MOSAIC_CAMERA = "TestCam205"
 TOKEN = "not-a-secret"
 
 
@@ -78,10 +79,10 @@ class Installation:
                 process.wait(120)
 
 
-def open_small_telescope(folder: Path) -> Installation:
-    """Return the installation of the one-CCD camera that has no pixel scale."""
+def open_installation(folder: Path, camera: str) -> Installation:
+    """Return the installation of another camera than `CAMERA`."""
     for name in ("cameras", "pipelines", "raws"):
-        (folder / name).mkdir(exist_ok=True)
+        (folder / name).mkdir(parents=True, exist_ok=True)
     system = Installation(folder)
-    system.environment["RAPID_CAMERA"] = SMALL_CAMERA
+    system.environment["RAPID_CAMERA"] = camera
     return system

@@ -1,15 +1,17 @@
 """Read a data folder as its users do, by the display's API and the command line, and keep the numbers they are told.
 
-What e761e73 told of its own folder is in ``answers.json`` there. Where an answer is mended on purpose, write it anew and read
-the difference::
+Run it with the release that has written the folder. It adds the files ``answers.json``::
 
-    python -m tests.compatibility.read_folder tests/compatibility/data/e761e73
+    python -m tests.compatibility.read_folder /tmp/night
 """
 
+import csv
+import io
 import json
 import math
 import re
 import shutil
+import subprocess
 import sys
 import tempfile
 from collections.abc import Iterator
@@ -20,7 +22,7 @@ import httpx
 from typer.testing import CliRunner
 
 from rapid.cli import app
-from tests.compatibility.installation import CAMERA, Installation
+from tests.compatibility.installation import CAMERA, MOSAIC_CAMERA, SMALL_CAMERA, Installation, open_installation
 from tests.compatibility.offer import read_line, read_text
 from tests.compatibility.offers import KEPT
 from tests.support.light import PIPELINES
@@ -60,6 +62,9 @@ COMMANDS = (
     "campaign compare prompt again --json",
     "exclude list --json",
 )
+
+OTHER_NIGHTS = {"small": (SMALL_CAMERA, (20261120, 20261121, 20261122)), "mosaic": (MOSAIC_CAMERA, (20261120,))}
+"""The camera and the nights of each subfolder that `write_nights` writes."""
 
 
 def list_urls() -> Iterator[str]:
@@ -155,6 +160,25 @@ def wait_until_ready(url: str) -> None:
     wait_until(lambda: httpx.get(f"{url}readyz", timeout=TIMEOUT_S).is_success, "the display is ready")
 
 
+def read_other_nights(source: Path, folder: Path, popen: type = subprocess.Popen) -> dict[str, Any]:
+    """Return what the routes and the reports show of one of `OTHER_NIGHTS`, which is copied to a folder."""
+    camera, nights = OTHER_NIGHTS[source.name]
+    system = open_installation(shutil.copytree(source, folder), camera)
+    shown = {}
+    with system.running(popen=popen) as display, httpx.Client(base_url=display, timeout=TIMEOUT_S) as client:
+        wait_until_ready(display)
+        for day_obs in nights:
+            rows = list(csv.DictReader(io.StringIO(client.get(f"/api/nights/{day_obs}/csv").text)))
+            night = {"csv": rows, "report": json.loads(run_command(system, f"night report {day_obs} --json"))}
+            for route in ("rollup", "limits"):
+                night[route] = client.get(f"/api/nights/{day_obs}/{route}").json()
+            night["table"] = client.get(f"/api/nights/{day_obs}").json()
+            for route in ("evidence", "verdict"):
+                night[route] = [client.get(f"/api/exposures/{row['exposure_id']}/{route}").json() for row in rows]
+            shown[str(day_obs)] = night
+    return shown
+
+
 if __name__ == "__main__":
     kept = Path(sys.argv[1])
     with tempfile.TemporaryDirectory() as place:
@@ -162,4 +186,6 @@ if __name__ == "__main__":
         with opened.running() as display:
             wait_until_ready(display)
             answers = read_display(display) | read_commands(opened)
+        for name in OTHER_NIGHTS:
+            (kept / name / "answers.json").write_text(json.dumps(read_other_nights(kept / name, Path(place) / name)))
     (kept / "answers.json").write_text(json.dumps(answers, indent=1, sort_keys=True) + "\n")

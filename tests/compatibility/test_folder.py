@@ -6,7 +6,6 @@ from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import dataclass
 from datetime import datetime
-from pathlib import Path
 from typing import Any
 
 import httpx
@@ -28,7 +27,9 @@ from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import open_results
 from replay.cli import replay_app
+from tests.compatibility.archives import unpack
 from tests.compatibility.installation import CAMERA, Installation
+from tests.compatibility.offers import COMMITS
 from tests.compatibility.read_folder import (
     DAY_OBS,
     find_lost,
@@ -41,11 +42,7 @@ from tests.compatibility.read_folder import (
 from tests.support.fork_server import ForkedProcess
 from tests.support.waiting import TIMEOUT_S, wait_until
 
-DATA = Path(__file__).parent / "data"
-FOLDERS = sorted(path.name for path in DATA.iterdir())
-"""Each has the name of the commit that wrote it."""
-
-MIRRORED_FOLDERS = ("e761e73", "2e0fdabf")
+MIRRORED_COMMITS = ("e761e73", "2e0fdabf")
 """These commits stored mirrored sky positions."""
 
 CHANGED_BY_HINDSIGHT = {"4b31ace8": [f" /api/nights/{DAY_OBS} exposures 2 checks effective_time value"]}
@@ -95,12 +92,12 @@ class Opened:
         return {f"{result.exposure} {result.pipeline} {result.detector}": result.finished_at for result in found}
 
 
-@pytest.fixture(scope="module", params=FOLDERS)
+@pytest.fixture(scope="module", params=COMMITS)
 def opened(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Opened]:
-    system = open_copy(DATA / request.param, tmp_path_factory.mktemp("old") / "night")
+    system = open_copy(unpack(request.param), tmp_path_factory.mktemp("old") / "night")
     with system.running(popen=ForkedProcess) as display:
         wait_until_ready(display)
-        kept = json.loads((DATA / request.param / "answers.json").read_text())
+        kept = json.loads((unpack(request.param) / "answers.json").read_text())
         yield Opened(request.param, system, display, kept, read_display(display))
 
 
@@ -139,7 +136,7 @@ def test_the_sky_is_no_longer_mirrored(opened):
     angles = pixels_to_field_angle(camera, camera.by_id[detector], stars["x"], stars["y"])
     sky = unproject(Pointing(60.0, -30.0, 0.0, -1).to_plane(*angles), centre_ra_deg=60.0, centre_dec_deg=-30.0)
     np.testing.assert_allclose((stars["ra_deg"], stars["dec_deg"]), sky, atol=1e-6)
-    if opened.commit not in MIRRORED_FOLDERS:
+    if opened.commit not in MIRRORED_COMMITS:
         assert not any(tile["is_mirrored"] for tile in json.loads(run_command(opened.system, "template list --json")))
         return
     # The templates have wrong sky positions, so new ones are made from the same exposures.
@@ -150,17 +147,17 @@ def test_the_sky_is_no_longer_mirrored(opened):
     assert {tile["tile"] for tile in made} == {find_tile(*place).name for place in zip(*sky, strict=True)}
 
 
-@pytest.mark.parametrize("folder", [folder for folder in FOLDERS if (DATA / folder / "catalogue").exists()])
+@pytest.mark.parametrize("folder", COMMITS[1:])
 def test_it_is_known_whether_a_learnt_catalogue_is_mirrored(folder):
-    catalogue = ReferenceCatalogue(DATA / folder / "catalogue")
+    catalogue = ReferenceCatalogue(unpack(folder) / "catalogue")
     assert len(catalogue.stars_around(60.0, -30.0, 0.5, "r")) > 0
-    camera = load_camera(str(DATA / folder / f"cameras/{CAMERA}.yaml"))
-    assert catalogue.metadata.is_mirrored_for(camera) == (folder in MIRRORED_FOLDERS)
+    camera = load_camera(str(unpack(folder) / f"cameras/{CAMERA}.yaml"))
+    assert catalogue.metadata.is_mirrored_for(camera) == (folder in MIRRORED_COMMITS)
 
 
-@pytest.mark.parametrize("folder", FOLDERS)
+@pytest.mark.parametrize("folder", COMMITS)
 def test_calibs_and_calibrated_images_have_their_pixels(folder, tmp_path):
-    shutil.copytree(DATA / folder / "data", tmp_path / "data")
+    shutil.copytree(unpack(folder) / "data", tmp_path / "data")
     results = open_results(str(tmp_path / "data/results.sqlite"))
     store = CalibStore(tmp_path / "data/calibs", results)
     records = results.calibs(CAMERA)
@@ -185,11 +182,15 @@ def test_calibs_and_calibrated_images_have_their_pixels(folder, tmp_path):
 
 
 @pytest.mark.parametrize(
-    "folder", [*(folder for folder in FOLDERS if folder != "e761e73"), "4b31ace8/small", "4b31ace8/imported"]
+    "folder",
+    [*COMMITS[1:], "4b31ace8/small", "4b31ace8/imported", "780951ec/small", "780951ec/imported", "780951ec/mosaic"],
 )
 def test_stored_verdicts_keep_their_grades_and_sentences(folder, tmp_path):
+    commit, _, subfolder = folder.partition("/")
     with (
-        closing(open_results(str(shutil.copy(DATA / folder / "data/results.sqlite", tmp_path)))) as results,
+        closing(
+            open_results(str(shutil.copy(unpack(commit) / subfolder / "data/results.sqlite", tmp_path)))
+        ) as results,
         results.engine.connect() as connection,
     ):
         documents = connection.exec_driver_sql("SELECT document FROM exposure_summary").scalars().all()
@@ -201,9 +202,9 @@ def test_stored_verdicts_keep_their_grades_and_sentences(folder, tmp_path):
         assert [cause.text for cause in verdict.causes] == [cause["text"] for cause in stored["causes"]]
 
 
-@pytest.mark.parametrize("folder", ["b122d50d", "4b31ace8"])
+@pytest.mark.parametrize("folder", COMMITS[3:])
 def test_stored_features_and_baselines_are_read(folder, tmp_path):
-    with closing(open_results(str(shutil.copy(DATA / folder / "data/results.sqlite", tmp_path)))) as results:
+    with closing(open_results(str(shutil.copy(unpack(folder) / "data/results.sqlite", tmp_path)))) as results:
         store = FeatureStore(results.engine)
         first, last = store.night(CAMERA, DAY_OBS)
         summary = results.latest_summary(CAMERA, last.exposure_id, pipeline="quicklook")
@@ -218,11 +219,11 @@ def test_stored_features_and_baselines_are_read(folder, tmp_path):
         assert [night.day_obs for night in history.nights] == [DAY_OBS]
 
 
-@pytest.mark.parametrize("folder", FOLDERS)
+@pytest.mark.parametrize("folder", COMMITS)
 def test_templates_have_their_pixels(folder):
-    store = TemplateStore(DATA / folder / "templates")
+    store = TemplateStore(unpack(folder) / "templates")
     records = store.records()
-    assert len(records) == len(list((DATA / folder / "templates").rglob("*.fits"))) >= 3
+    assert len(records) == len(list((unpack(folder) / "templates").rglob("*.fits"))) >= 3
     for record in records:
         template = store.get(record.tile, record.band)
         assert template.exposures == (DAY_OBS * 100_000 + 10, DAY_OBS * 100_000 + 11)
@@ -230,9 +231,12 @@ def test_templates_have_their_pixels(folder):
         assert len(template.stars) > 0
 
 
-@pytest.mark.parametrize("night", sorted(str(path.relative_to(DATA)) for path in DATA.glob("*/recording*")))
-def test_recordings_of_every_version_are_read(night):
-    done = CliRunner().invoke(replay_app, ["check", str(DATA / night), str(DATA / night)], catch_exceptions=False)
+@pytest.mark.parametrize(
+    ("commit", "name"), [("e761e73", "recording_v1"), *((commit, "recording") for commit in COMMITS)]
+)
+def test_recordings_of_every_version_are_read(commit, name):
+    night = str(unpack(commit) / name)
+    done = CliRunner().invoke(replay_app, ["check", night, night], catch_exceptions=False)
     assert done.exit_code == 0, done.output
 
 

@@ -1,4 +1,4 @@
-"""The other data of version 0.3.0 opens: a camera without a pixel scale, an imported night, and donut stamps."""
+"""The other data of earlier releases opens: a small telescope, a part of a mosaic, an imported night, and donut stamps."""
 
 import json
 import shutil
@@ -8,14 +8,56 @@ import pytest
 
 from payloads.focus.joint import fit_sites
 from payloads.focus.stamps import from_fits
-from tests.compatibility.installation import Installation, open_small_telescope
-from tests.compatibility.read_folder import DAY_OBS, run_command
+from tests.compatibility.archives import unpack
+from tests.compatibility.installation import SMALL_CAMERA, Installation, open_installation
+from tests.compatibility.offers import COMMITS
+from tests.compatibility.read_folder import DAY_OBS, OTHER_NIGHTS, find_lost, read_other_nights, run_command
+from tests.support.fork_server import ForkedProcess
 
-FOLDER = Path(__file__).parent / "data/4b31ace8"
+INTERRUPTED_NIGHT = "20261122"
 
 
-def test_a_night_without_a_pixel_scale_keeps_its_sizes_in_pixels_and_the_observers_grades(tmp_path):
-    system = open_small_telescope(shutil.copytree(FOLDER / "small", tmp_path / "small"))
+@pytest.fixture(params=COMMITS[COMMITS.index("4b31ace8") :])
+def folder(request) -> Path:
+    return unpack(request.param)
+
+
+def select_measurements(night: dict) -> dict:
+    """Return the measured values that the routes and the report show of a night. The rules for verdicts may change."""
+    table = {}
+    for row in night["table"]["exposures"]:
+        checks = {
+            name: check["value"] for name, check in row["checks"].items() if name in {"image_quality", "ellipticity"}
+        }
+        table[row["exposure_id"]] = row["metrics"] | checks
+    return {
+        "table": table,
+        "csv": {
+            row["exposure_id"]: {name: row[name] for name in row if name.endswith("_median")} for row in night["csv"]
+        },
+        "rollup": night["rollup"],
+        "limits": night["limits"]["accepted"],
+        "report": {
+            series["quantity"]: {point["exposure_id"]: point["value"] for point in series["points"]}
+            for series in night["report"]["series"]
+            if series["quantity"] in night["rollup"]["metrics"]
+        },
+    }
+
+
+@pytest.mark.parametrize("name", OTHER_NIGHTS)
+def test_routes_and_reports_show_the_measurements_and_grades_that_they_showed(name, tmp_path):
+    source = unpack("780951ec") / name
+    shown = read_other_nights(source, tmp_path / name, ForkedProcess)
+    for day_obs, then in json.loads((source / "answers.json").read_text()).items():
+        now = shown[day_obs]
+        assert list(find_lost(select_measurements(then), select_measurements(now), day_obs)) == []
+        if name == "small" and day_obs != INTERRUPTED_NIGHT:
+            assert [row["grade"] for row in now["csv"]] == [row["grade"] for row in then["csv"]]
+
+
+def test_a_night_without_a_pixel_scale_keeps_its_sizes_in_pixels_and_the_observers_grades(folder, tmp_path):
+    system = open_installation(shutil.copytree(folder / "small", tmp_path / "small"), SMALL_CAMERA)
     overrides = json.loads(run_command(system, f"night overrides {DAY_OBS} --json"))
     assert [(override["exposure_id"], override["verdict"], override["text"]) for override in overrides] == [
         (2026112032760, "bad", "Trailed."),
@@ -27,8 +69,8 @@ def test_a_night_without_a_pixel_scale_keeps_its_sizes_in_pixels_and_the_observe
     assert (learned["fwhm"], learned["fwhm_unit"]) == (pytest.approx(3.5, abs=0.1), "px")
 
 
-def test_an_imported_night_keeps_its_grades_and_its_origin(tmp_path):
-    system = Installation(shutil.copytree(FOLDER / "imported", tmp_path / "imported"))
+def test_an_imported_night_keeps_its_grades_and_its_origin(folder, tmp_path):
+    system = Installation(shutil.copytree(folder / "imported", tmp_path / "imported"))
     system.environment["RAPID_CAMERA"] = "LSSTComCam"
     report = " ".join(run_command(system, "night report 20241120").split())
     assert "3 of 7 exposures were Good, 3 Bad and 1 could not be judged" in report
@@ -36,7 +78,7 @@ def test_an_imported_night_keeps_its_grades_and_its_origin(tmp_path):
 
 
 @pytest.mark.slow("fits a wavefront")
-def test_stored_donut_stamps_can_be_fitted():
-    extra, intra = (from_fits((FOLDER / f"donuts/R00_{half}.fits").read_bytes()) for half in ("SW0", "SW1"))
+def test_stored_donut_stamps_can_be_fitted(folder):
+    extra, intra = (from_fits((folder / f"donuts/R00_{half}.fits").read_bytes()) for half in ("SW0", "SW1"))
     (site,) = fit_sites({"R00": (extra, intra)})[0].sites
     assert site.zernikes_um[0] == pytest.approx(0.296, abs=0.05), "Z4 of a detector that is displaced by 20 µm"

@@ -1,18 +1,18 @@
 """Recordings that keep only seeds give the same pixels as when they were written.
 
-Commit 2e0fdabf wrote the recordings, and its renderer gave the numbers. They are sums and not hashes, because another
+The release that wrote a recording also gave the numbers. They are sums and not hashes, because another
 processor may round a few pixels differently.
 """
 
-from pathlib import Path
+import json
 
 import numpy as np
 import pytest
 
 from replay.recording.files import read_recording
 from replay.simulated.render import Renderer
-
-RECORDINGS = Path(__file__).parent / "recordings" / "2e0fdabf"
+from tests.compatibility.archives import unpack
+from tests.compatibility.simulated_raws import PLANS, describe_raws
 
 
 @pytest.mark.parametrize(
@@ -26,7 +26,7 @@ RECORDINGS = Path(__file__).parent / "recordings" / "2e0fdabf"
     ],
 )
 def test_an_earlier_recording_gives_the_same_pixels(name, place, mean_adu, scatter_adu):
-    recording = read_recording(RECORDINGS / name)
+    recording = read_recording(unpack("2e0fdabf") / "simulated" / name)
     camera, exposure = recording.camera(), list(recording.exposures.values())[place]
     if name == "LSSTComCam":
         pytest.importorskip("batoid")
@@ -39,3 +39,17 @@ def test_an_earlier_recording_gives_the_same_pixels(name, place, mean_adu, scatt
         camera = camera.model_validate(facts)
     pixels, _ = Renderer(camera, recording.manifest.seed).render(exposure, camera.by_id[exposure.detectors[0]])
     assert (np.mean(pixels), np.std(pixels)) == pytest.approx((mean_adu, scatter_adu), abs=0.002)
+
+
+@pytest.mark.parametrize("camera", PLANS)
+def test_a_simulated_night_of_a_rubin_camera_gives_the_same_names_headers_and_pixels(camera):
+    if camera == "LSSTCam":
+        pytest.importorskip("batoid")
+        pytest.importorskip("danish")
+    night = unpack("780951ec") / "simulated" / camera
+    expected = json.loads((night / "raws.json").read_text())
+    raws = describe_raws(night)
+    assert list(raws) == list(expected)
+    for key, raw in raws.items():
+        assert raw["cards"] == expected[key]["cards"]
+        assert raw["pixels"] == pytest.approx(expected[key]["pixels"], abs=0.002)

@@ -6,8 +6,9 @@ Run it in a checkout of the commit whose formats are to be kept::
 
 It works as operators do, through the command line and HTTP, so that it runs in any tree that has them. The camera has
 two detectors of 125 x 124 pixels: calibrations are taken, built and certified, the sky is seen through them, and all that
-people leave behind is there too. The subfolder ``small`` has a night of a one-CCD camera without a pixel scale, ``imported``
-has a night of LSSTComCam from ConsDB's tables, and ``donuts`` has the stamps of one of LSSTCam's corners.
+people leave behind is there too. The subfolder ``small`` has three nights of a one-CCD camera without a pixel scale,
+``mosaic`` has some CCDs of a large camera, ``imported`` has a night of LSSTComCam from ConsDB's tables, and ``donuts`` has the
+stamps of one of LSSTCam's corners.
 """
 
 import argparse
@@ -15,24 +16,21 @@ import contextlib
 import itertools
 import json
 import shutil
-import sqlite3
 from pathlib import Path
 
 import batoid
-import httpx
 import numpy as np
 import redis
-from astropy.io import fits
 
 from payloads.focus.joint_documents import STAMPS_PRODUCT
 from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.store import open_results
-from tests.compatibility.installation import CAMERA, SMALL_CAMERA, TOKEN, Installation, open_small_telescope
+from tests.compatibility.installation import CAMERA, Installation
+from tests.compatibility.write_nights import post, write_part_of_mosaic, write_season
 from tests.integration.rapid.importing.test_import import CCDS, QUICKLOOK, VISIT1, write_table
 from tests.support.corner_frames import corner_frames
-from tests.support.small_cameras import make_sky
-from tests.support.waiting import TIMEOUT_S, wait_until
+from tests.support.waiting import wait_until
 
 DAY_OBS = 20261120
 CAMERA_YAML = f"""\
@@ -82,8 +80,6 @@ first_seq_num: 12
 blocks:
   - {kind: science, n: 2, physical_filter: r_57}
 """
-SMALL_FWHMS_PX = (3.5, 3.4, 3.6, 3.5, 3.4, 3.5, 7.5, 3.6, 3.5)
-"""The night of the small telescope, with one blurred exposure."""
 
 
 def take(system: Installation, blocks: str, folder: Path) -> None:
@@ -91,11 +87,6 @@ def take(system: Installation, blocks: str, folder: Path) -> None:
     plan = system.folder / "plan.yaml"
     plan.write_text(PLAN + blocks)
     system.rapid("replay", "simulate", plan, "--out", folder)
-
-
-def post(url: str, document: dict) -> None:
-    """Post JSON as somebody who has the token."""
-    httpx.post(url, json=document, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S).raise_for_status()
 
 
 def cut_off(folder: Path, exposure_id: int) -> None:
@@ -183,32 +174,6 @@ def write(folder: Path) -> None:
     )  # fmt: skip
 
 
-def write_small_telescope(folder: Path) -> None:
-    """Write a judged night of a camera whose headers give no pixel scale, with two grades of an observer."""
-    (folder / "raws").mkdir(parents=True)
-    system = open_small_telescope(folder)
-    for index, fwhm_px in enumerate(SMALL_FWHMS_PX):
-        header = {
-            "INSTRUME": SMALL_CAMERA, "IMAGETYP": "LIGHT", "DATE-OBS": f"2026-11-20T22:{10 + 2 * index}:03", "EXPTIME": 60.0,
-            "FILTER": "r", "OBJECT": "M 31", "RA": 10.68, "DEC": 41.27, "EGAIN": 1.3, "FOCUSPOS": 5200,
-            "SITELAT": "28 18 00", "SITELONG": "-16 30 36",
-        }  # fmt: skip
-        stars = make_sky((300, 400), n_stars=40, fwhm_px=fwhm_px)
-        image = np.random.default_rng(index).normal(stars + 1000, 5).clip(0, 65_535).astype(np.uint16)
-        fits.PrimaryHDU(image, fits.Header(list(header.items()))).writeto(folder / f"raws/M31_{index:03d}.fits")
-    with contextlib.chdir(folder / "cameras"):
-        system.rapid("camera", "new", folder / "raws")
-    with system.running() as display, contextlib.closing(open_results(str(folder / "data/results.sqlite"))) as results:
-        wait_until(lambda: len(results.summaries(SMALL_CAMERA)) == len(SMALL_FWHMS_PX), timeout_s=900)
-        exposures = sorted(summary.exposure for summary in results.summaries(SMALL_CAMERA))
-        post(f"{display}api/log", {"exposure_id": exposures[1], "text": "Trailed.", "verdict": "bad"})
-        post(f"{display}api/log", {"exposure_id": exposures[3], "text": "Satellite.", "verdict": "usable"})
-    with contextlib.closing(sqlite3.connect(folder / "data/results.sqlite")) as connection:
-        connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")
-    for name in ("data/logs", "data/valkey", "raws"):
-        shutil.rmtree(folder / name)
-
-
 def write_imported_night(folder: Path) -> None:
     """Import a night of LSSTComCam from ConsDB's tables."""
     folder.mkdir()
@@ -234,6 +199,7 @@ if __name__ == "__main__":
     write(wanted)
     save_calib_pixels(wanted / "data")
     leave_out(wanted)
-    write_small_telescope(wanted / "small")
+    write_season(wanted / "small")
+    write_part_of_mosaic(wanted / "mosaic")
     write_imported_night(wanted / "imported")
     write_donut_stamps(wanted / "donuts")

@@ -1,23 +1,23 @@
 """An end-to-end test from raws to the verdict on the display, with the commands that a user types. `make edges` runs it."""
 
 import shutil
-from pathlib import Path
 
 import httpx
 import pytest
 
 from rapid.client import RapidClient
+from tests.compatibility.archives import unpack
 from tests.compatibility.installation import CAMERA, Installation
 
-NIGHT = Path(__file__).parents[1] / "compatibility/data/2e0fdabf"
 EXPOSURE = 2026112000011
 WAIT_S = 1500.0
 """New versions of Python and numba compile every kernel again."""
 
 
 def test_raws_become_a_verdict_and_a_mosaic(tmp_path, cold_start):
-    shutil.copytree(NIGHT / "cameras", tmp_path / "cameras")
-    shutil.copytree(next(NIGHT.glob("raws/*/*_000011")), tmp_path / "raws")
+    night = unpack("2e0fdabf")
+    shutil.copytree(night / "cameras", tmp_path / "cameras")
+    shutil.copytree(next(night.glob("raws/*/*_000011")), tmp_path / "raws")
     (tmp_path / "pipelines").mkdir()
     system = Installation(tmp_path)
     assert "--workers" in system.rapid("up", "--help")

@@ -10,7 +10,7 @@ from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.documents import FrozenModel
 
 JOB_FORMAT = 2
-"""Version of the job format, increased when earlier workers would refuse a new setting. 2 added ``isr.row_fraction``."""
+"""Version of the job format. A head of version 0.4.0 sheds rows only if every worker reports it."""
 
 STARTING_MS = 30_000
 """Time after its last report for which a worker that has not claimed yet counts as starting. The Lua code has it too."""
@@ -39,11 +39,6 @@ def report_worker(
         "tell_worker", prefix, worker_id, round(memory_mb, 1), ",".join(pools), JOB_FORMAT
     )
     return bool(is_registered)
-
-
-def has_outdated_workers(prefix: str) -> RedisOperation[bool]:
-    """Whether workers of an earlier release still take jobs, during an upgrade."""
-    return bool((yield Command(("FCALL_RO", function_name("outdated_workers"), 1, prefix, JOB_FORMAT))))
 
 
 def count_starting_workers(prefix: str, *, pool: str, now_ms: int) -> RedisOperation[int]:

@@ -20,6 +20,7 @@ register_freeing('rapid_v1_tell_worker', function(keys, args)
 end)
 
 -- outdated_workers: ARGV job format. Returns whether a worker has reported, but not that it understands this format.
+-- Only heads of version 0.4.0 call it.
 register_reading('rapid_v1_outdated_workers', function(keys, args)
   for _, id in ipairs(redis.call('ZRANGE', keys[1] .. 'workers', 0, -1)) do
     local stats = redis.call('HMGET', keys[1] .. 'worker:' .. id, 'memory_mb', 'job_format')

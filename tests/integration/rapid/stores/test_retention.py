@@ -27,7 +27,7 @@ from rapid.stores.retention.cleanup import Cleanup
 from rapid.stores.retention.forecast import forecast_disks
 from rapid.stores.retention.ledger import RecordingStore
 from rapid.stores.retention.models import FileCategory, KeepReason, RetentionPolicy
-from tests.support.paths import ROOT
+from tests.compatibility.archives import unpack
 from tests.support.records import make_result, make_summary
 
 CAMERA = load_camera("LSSTCam")
@@ -455,7 +455,7 @@ def test_the_command_says_how_long_the_disk_will_last_without_a_running_system(f
 
 @pytest.mark.parametrize("release", ["e761e73", "2e0fdabf", "2dc2454f", "b122d50d"])
 def test_the_products_of_earlier_releases_expire_once_they_are_adopted(release, tmp_path, monkeypatch):
-    source = ROOT / "tests" / "compatibility" / "data" / release
+    source = unpack(release)
     data = shutil.copytree(source / "data", tmp_path / "data")
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(source / "cameras"))
     policy = RetentionPolicy({FileCategory.PICTURES: 0})
@@ -470,7 +470,7 @@ def test_the_products_of_earlier_releases_expire_once_they_are_adopted(release, 
 
 
 def test_a_lost_database_is_recovered_from_the_products_of_a_real_night(tmp_path, monkeypatch):
-    source = ROOT / "tests" / "compatibility" / "data" / "b122d50d"
+    source = unpack("b122d50d")
     data = shutil.copytree(source / "data", tmp_path / "data")
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(source / "cameras"))
     lost = open_results(str((data / "results.sqlite").rename(tmp_path / "lost.sqlite")))

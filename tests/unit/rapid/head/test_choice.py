@@ -35,7 +35,6 @@ class FakeJobQueue:
     def __init__(self, load: PoolLoad, control: dict[str, object] | None = None):
         self.load = load
         self.control = control
-        self.has_outdated_workers = False
         self.asked: list[tuple[str, str]] = []
         self.now_s, self.rate = 0.0, 1.0
 
@@ -45,9 +44,6 @@ class FakeJobQueue:
     async def get_load(self, pool: str, pipeline: str) -> PoolLoad:
         self.asked.append((pool, pipeline))
         return self.load
-
-    async def execute(self, _operation) -> bool:
-        return self.has_outdated_workers
 
     async def recent(self, _n: int):
         return [] if self.control is None else [BatchKey(exposure_id=2026112000001, pipeline="quicklook")]
@@ -160,14 +156,13 @@ async def test_rows_are_shed_before_detectors_and_restored_when_they_fit():
     assert fractions == [0.25] * 5 + [None]
 
 
-@pytest.mark.parametrize("reason", ["outdated workers", "another pipeline", "small CCDs"])
+@pytest.mark.parametrize("reason", ["another pipeline", "small CCDs"])
 async def test_detectors_are_shed_at_once_if_rows_cannot_be(reason):
     pipelines = {ImageType.SCIENCE: "difference"} if reason == "another pipeline" else {}
     camera = load_camera("TestCam205") if reason == "small CCDs" else LSSTCAM
     selector = make_chooser(
         Control(shedding=SheddingPolicy(cadence_s=30.0), pipelines=pipelines), make_two_worker_load(0.36), camera
     )
-    selector._job_queue.has_outdated_workers = reason == "outdated workers"
     control = (await choose(selector, info())).control
     assert (control["shed_to"], control.get("row_fraction")) == ("ccd_checkerboard", None)
 

@@ -7,7 +7,6 @@ from rapid.board.dispatch.models import Order
 from rapid.board.dispatch.restart import order_restart
 from rapid.board.dispatch.worker_stats import (
     count_starting_workers,
-    has_outdated_workers,
     read_worker_stats,
     report_worker,
 )
@@ -34,15 +33,12 @@ def test_memory_is_recorded_for_a_registered_worker(board, valkey):
         assert not client.exists(f"{board.prefix}worker:nobody")
 
 
-def test_a_worker_of_an_earlier_release_is_known_by_its_report(board, valkey):
-    board.post(make_spec(1, [0, 1]))
+def test_a_head_of_the_previous_release_finds_no_outdated_worker(board, valkey):
+    board.post(make_spec(1, [0]))
     board.claim(worker("new"))
-    board.claim(worker("old"))
     board.execute(report_worker, "new", memory_mb=1.0)
-    assert not board.execute(has_outdated_workers)
     with redis.Redis.from_url(valkey.url) as client:
-        client.fcall("rapid_v1_tell_worker", 1, board.prefix, "old", 1.0)
-    assert board.execute(has_outdated_workers)
+        assert not client.fcall_ro("rapid_v1_outdated_workers", 1, board.prefix, 2)
 
 
 def test_the_start_time_of_a_workers_job_is_reported(board):

@@ -1,6 +1,0 @@
-name: own
-system: instrument
-bands:
-- r
-made_on: '2026-12-23'
-source: 1 raws, first TY_O_20261120_000010_R22_S11.fits

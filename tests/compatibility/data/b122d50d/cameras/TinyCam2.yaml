@@ -1,5 +1,0 @@
-name: TinyCam2
-base: TestCam205
-only: [R22_S11, R22_S12]
-scale_down: 2
-code: TY

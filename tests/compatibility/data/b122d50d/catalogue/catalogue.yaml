@@ -1,7 +1,0 @@
-name: own
-system: instrument
-bands:
-- r
-made_on: '2026-12-29'
-source: 2 raws, first TY_O_20261120_000010_R22_S11.fits
-parity: -1

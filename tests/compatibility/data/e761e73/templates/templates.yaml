@@ -1,1 +1,0 @@
-scale_arcsec: 6.4019

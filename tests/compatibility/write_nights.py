@@ -1,0 +1,133 @@
+"""Write the further nights of a release's folder: a small telescope's season, and some CCDs of a mosaic."""
+
+import contextlib
+import os
+import shutil
+import sqlite3
+from collections.abc import Iterable
+from datetime import datetime
+from pathlib import Path
+
+import httpx
+import numpy as np
+import psutil
+from astropy.io import fits
+
+from rapid.stores.results.store import ResultsStore, open_results
+from tests.compatibility.installation import MOSAIC_CAMERA, SMALL_CAMERA, TOKEN, open_installation
+from tests.support.small_cameras import make_sky
+from tests.support.waiting import TIMEOUT_S, wait_until
+
+SKY_ADU = 400
+"""The sky of `make_sky`."""
+
+FWHMS_PX = {20261120: (3.5, 3.4, 3.6, 3.5, 3.4, 3.5, 7.5, 3.6, 3.5), 20261121: (3.6, 3.7, 3.6, 4.3, 3.7, 3.6)}
+"""The two nights of M 31. The first has one blurred exposure, and the second one beyond the observer's limit."""
+
+FWHM_LIMIT_PX = 4.0
+INTERRUPTED_NIGHT = 20261122
+N_CLEAR = 6
+N_CLOUDY = 3
+CLOUD_TRANSPARENCY = 0.35
+
+MOSAIC_PLAN = f"""\
+camera: {MOSAIC_CAMERA}
+day_obs: 20261120
+seed: 12
+detectors: [R01_S00, R01_S01, R01_S02]
+stars_per_detector: 40
+blocks:
+  - {{kind: science, n: 3, physical_filter: r_57}}
+"""
+
+
+def post(url: str, document: dict) -> None:
+    """Post JSON as somebody who has the token."""
+    httpx.post(url, json=document, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S).raise_for_status()
+
+
+def write_raw(folder: Path, day_obs: int, index: int, *, fwhm_px: float = 3.5, transparency: float = 1.0) -> None:
+    """Write a raw of a camera whose headers give no pixel scale."""
+    target, ra_deg, dec_deg = ("M 33", 23.46, 30.66) if day_obs == INTERRUPTED_NIGHT else ("M 31", 10.68, 41.27)
+    header = {
+        "INSTRUME": SMALL_CAMERA, "IMAGETYP": "LIGHT", "DATE-OBS": f"2026-11-{day_obs % 100}T22:{10 + 2 * index}:03",
+        "EXPTIME": 60.0, "FILTER": "r", "OBJECT": target, "RA": ra_deg, "DEC": dec_deg, "EGAIN": 1.3, "FOCUSPOS": 5200,
+        "SITELAT": "28 18 00", "SITELONG": "-16 30 36",
+    }  # fmt: skip
+    rng = np.random.default_rng([day_obs, index])
+    clear = make_sky((300, 400), n_stars=40, fwhm_px=fwhm_px, seed=round(ra_deg))
+    light = rng.binomial(clear.astype(int), transparency) + rng.poisson(SKY_ADU * (1 - transparency), clear.shape)
+    image = rng.normal(light + 1000, 5).clip(0, 65_535).astype(np.uint16)
+    fits.PrimaryHDU(image, fits.Header(list(header.items()))).writeto(folder / "new.fits")
+
+    # With a recent time, a raw that is out of order would mean that the camera's clock was set back.
+    written_s = datetime.fromisoformat(header["DATE-OBS"] + "Z").timestamp() + header["EXPTIME"]
+    os.utime(folder / "new.fits", (written_s, written_s))
+    (folder / "new.fits").rename(folder / f"raws/{day_obs}_{index:03d}.fits")
+
+
+def wait_for_summaries(results: ResultsStore, camera: str, day_obs: int, n_exposures: int) -> list[int]:
+    """Wait until a night has a number of exposures, and return their ids."""
+    wait_until(lambda: len(results.summaries(camera, day_obs=day_obs)) == n_exposures, timeout_s=900)
+    return sorted(summary.exposure for summary in results.summaries(camera, day_obs=day_obs))
+
+
+def write_season(folder: Path) -> None:
+    """Write two nights of one target with an observer's grades and limit, and an interrupted night of another."""
+    system = open_installation(folder, SMALL_CAMERA)
+    write_raw(folder, 20261120, 0)
+    with contextlib.chdir(folder / "cameras"):
+        system.rapid("camera", "new", folder / "raws")
+    (folder / "raws/20261120_000.fits").unlink()
+
+    with system.running() as display, contextlib.closing(open_results(str(folder / "data/results.sqlite"))) as results:
+        exposures = {}
+        for day_obs, fwhms_px in FWHMS_PX.items():
+            for index, fwhm_px in enumerate(fwhms_px):
+                write_raw(folder, day_obs, index, fwhm_px=fwhm_px)
+                exposures[day_obs] = wait_for_summaries(results, SMALL_CAMERA, day_obs, index + 1)
+
+        post(f"{display}api/log", {"exposure_id": exposures[20261120][1], "text": "Trailed.", "verdict": "bad"})
+        post(f"{display}api/log", {"exposure_id": exposures[20261120][3], "text": "Satellite.", "verdict": "usable"})
+        post(f"{display}api/nights/20261121/limits", {"requirement": "image_quality", "limit": FWHM_LIMIT_PX})
+        interrupt_comparison(folder, results)
+
+    system.rapid("night", "report", "all")  # This stores the graded nights.
+    remove_unstored(folder, ["raws"])
+
+
+def interrupt_comparison(folder: Path, results: ResultsStore) -> None:
+    """Process a night's cloudy end before its clear start, and kill the gather before it has compared the two."""
+    for index in range(N_CLEAR, N_CLEAR + N_CLOUDY):
+        write_raw(folder, INTERRUPTED_NIGHT, index, transparency=CLOUD_TRANSPARENCY)
+    first_cloudy, second_cloudy, _ = wait_for_summaries(results, SMALL_CAMERA, INTERRUPTED_NIGHT, N_CLOUDY)
+
+    (supervisor,) = (child for child in psutil.Process().children() if "up" in child.cmdline())
+    (gather,) = (child for child in supervisor.children() if "gather" in Path(f"/proc/{child.pid}/fd/2").resolve().name)
+    gather.suspend()
+    for index in range(N_CLEAR):
+        write_raw(folder, INTERRUPTED_NIGHT, index)
+    clear = [first_cloudy - (second_cloudy - first_cloudy) * (index + 1) for index in range(N_CLEAR)]
+    wait_until(lambda: all(results.results(exposure) for exposure in clear), timeout_s=900)
+
+    gather.resume()
+    wait_for_summaries(results, SMALL_CAMERA, INTERRUPTED_NIGHT, N_CLEAR + N_CLOUDY)
+    gather.kill()
+
+
+def write_part_of_mosaic(folder: Path) -> None:
+    """Write a night in which three CCDs of a large camera are read out."""
+    system = open_installation(folder, MOSAIC_CAMERA)
+    (folder / "plan.yaml").write_text(MOSAIC_PLAN)
+    with system.running(), contextlib.closing(open_results(str(folder / "data/results.sqlite"))) as results:
+        system.rapid("replay", "simulate", folder / "plan.yaml", "--out", folder)
+        wait_until(lambda: sum(summary.is_complete for summary in results.summaries(MOSAIC_CAMERA)) == 3, timeout_s=900)
+    remove_unstored(folder, ["raws", "truth"])
+
+
+def remove_unstored(folder: Path, subfolders: Iterable[str]) -> None:
+    """Remove the logs, the job queue and some more subfolders, and put the whole database into one file."""
+    with contextlib.closing(sqlite3.connect(folder / "data/results.sqlite")) as connection:
+        connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")
+    for name in ("data/logs", "data/valkey", *subfolders):
+        shutil.rmtree(folder / name)
