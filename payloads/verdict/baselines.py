@@ -140,7 +140,7 @@ class NightBaselines(StoredRecord):
 
 @dataclass(frozen=True)
 class ExposureHistory:
-    """The other measurements of one camera: earlier ones, and with hindsight also the later ones of the night.
+    """The other measurements of one camera: earlier ones, and with hindsight also the later ones of the night and field.
 
     Attributes
     ----------

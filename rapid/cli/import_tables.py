@@ -100,7 +100,7 @@ def import_tables(
         plan = ImportPlan(
             cameras=CameraChooser(new_camera or stores.camera, is_named=is_named, folder=definitions),
             account=account,
-            requirements=load_requirements(requirements or find_requirements(stores)),
+            requirements=load_requirements(requirements or find_requirements(stores.settings)),
             files=[
                 path for path in list_table_files(tables or (), account.warnings.append) if path.resolve() not in lists
             ],

@@ -23,7 +23,7 @@ from rapid.cli.options import AsJson, read_day
 from rapid.cli.output import print_json, print_list, print_note
 from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.shared_options import CommandGroup
-from rapid.cli.stores import DataStores, Stores
+from rapid.cli.stores import ReadableStores, Stores
 from rapid.errors import RefusedError
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ night_app.command("grade")(grade)
 
 @night_app.command("report")
 def report(
-    stores: DataStores,
+    stores: ReadableStores,
     day_obs: NightsArgument = None,
     target: TargetOption = None,
     html: Annotated[
@@ -86,11 +86,12 @@ def report(
 
 
 def _report_night(stores: Stores, day_obs: int) -> "NightReport":
-    from rapid.judging.hindsight import HindsightCache
+    from rapid.cli.night_settling import settle_nights, warn_of_unprocessed
     from rapid.reports.report import night_report
 
-    requirements = find_requirements(stores)
-    hindsight = HindsightCache(stores.results, stores.camera.name, requirements=requirements).get(day_obs)
+    requirements = find_requirements(stores.settings)
+    hindsight = settle_nights(stores, [day_obs]).read_hindsight(day_obs)
+    warn_of_unprocessed(stores, day_obs)
     if hindsight.problem:
         print_note(f"the report has the stored verdicts, without hindsight: {hindsight.problem}")
     return night_report(stores.camera, stores.results, day_obs, hindsight=hindsight, requirements=requirements)
@@ -98,7 +99,7 @@ def _report_night(stores: Stores, day_obs: int) -> "NightReport":
 
 @night_app.command("log")
 def log(
-    stores: DataStores,
+    stores: ReadableStores,
     day_obs: OptionalDayObs = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print as JSON, including retracted entries.")] = False,
     as_csv: Annotated[bool, typer.Option("--csv", help="Print as CSV.")] = False,
@@ -130,7 +131,7 @@ def log(
 
 @night_app.command("judge")
 def judge(
-    stores: DataStores,
+    stores: ReadableStores,
     day_obs: OptionalDayObs = None,
     requirements: Annotated[
         Path | None,
@@ -142,12 +143,14 @@ def judge(
 
     Example: rapid night judge 20261120 --requirements limits.yaml
     """
+    from rapid.cli.night_settling import settle_nights
     from rapid.definitions.exposure.names import name_exposure
     from rapid.judging.verdicts import judge_stored_night
 
     is_default_night = day_obs is None
     day_obs = choose_night(stores, day_obs)
-    requirements_file = requirements or find_requirements(stores)
+    settle_nights(stores, [day_obs])
+    requirements_file = requirements or find_requirements(stores.settings)
     summaries_with_new_verdicts = list(
         judge_stored_night(stores.results, stores.camera.name, day_obs, requirements=requirements_file)
     )
@@ -181,7 +184,7 @@ def judge(
 
 @night_app.command("overrides")
 def list_overrides(
-    stores: DataStores,
+    stores: ReadableStores,
     day_obs: Annotated[
         int | None, typer.Argument(parser=read_day, metavar="DAY_OBS", help="Observing day; all nights by default.")
     ] = None,

@@ -12,12 +12,10 @@ from rapid.cli.options import read_day
 from rapid.cli.output import print_note
 from rapid.cli.progress import show_progress
 from rapid.cli.stores import Stores
-from rapid.errors import ConfigurationError, NotFoundError
+from rapid.errors import NotFoundError
 
 if TYPE_CHECKING:
     from rapid.reports.keepers import GradedNight
-    from rapid.stores.results.models import ExposureSummary
-    from rapid.stores.results.store import ResultsStore
     from rapid.system.role_settings import RoleSettings
 
 MAX_KNOWN_SHOWN = 10
@@ -78,7 +76,7 @@ def read_nights(stores: Stores, text: str | None, *, target: str | None) -> int 
 
 
 def grade_nights(stores: Stores, nights: int | range, *, target: str | None) -> "dict[int, GradedNight]":
-    """Return the graded nights, oldest first. Those that the cache lacks are judged, and left there.
+    """Return the graded nights, oldest first, once they are settled.
 
     Raises
     ------
@@ -86,9 +84,8 @@ def grade_nights(stores: Stores, nights: int | range, *, target: str | None) -> 
         Raised if the nights have no exposure, or none of the target.
     """
     from payloads.night.targets import is_of_target
+    from rapid.cli.night_settling import settle_nights
     from rapid.definitions.exposure.target_names import normalise_target
-    from rapid.reports.keepers import GradedNights
-    from rapid.stores.products.store import open_products
 
     known = [day for day, _ in stores.results.nights(stores.camera.name)]
     if not known:
@@ -96,12 +93,10 @@ def grade_nights(stores: Stores, nights: int | range, *, target: str | None) -> 
     if not (days := {day for day in known if (day == nights if isinstance(nights, int) else day in nights)}):
         label = nights if isinstance(nights, int) else f"{nights[0]}..{nights[-1]}"
         raise NotFoundError("night", label, ", ".join(map(str, known[:MAX_KNOWN_SHOWN])))
-    products, requirements = open_products(stores.settings.products), find_requirements(stores)
-    cache = GradedNights(stores.results, products, stores.camera, requirements=requirements)
-    graded = {day_obs: night for day_obs, night in cache.read(days).items() if night is not None}
-    with show_progress(f"Judging {pluralize(len(days) - len(graded), 'night')}", len(days) - len(graded)) as advance:
-        for day_obs, night in cache.judge(days - graded.keys()):
-            graded[day_obs] = night
+    settled, graded = settle_nights(stores, days), {}
+    with show_progress(f"Reading {pluralize(len(days), 'night')}", len(days)) as advance:
+        for day_obs in days:
+            graded[day_obs] = settled.read_grades(day_obs)
             advance()
     sky = [exposure for night in graded.values() for exposure in night.counted if exposure.is_sky]
     if target is not None and not any(is_of_target(exposure, target) for exposure in sky):
@@ -110,22 +105,8 @@ def grade_nights(stores: Stores, nights: int | range, *, target: str | None) -> 
     return dict(sorted(graded.items()))
 
 
-def find_requirements(stores: Stores) -> Path | None:
+def find_requirements(settings: "RoleSettings") -> Path | None:
     """Return the site's requirements: those in the settings, or else those with which `rapid up` last ran."""
     from rapid.system.running_system import recall_requirements
 
-    return stores.settings.requirements or recall_requirements(stores.settings.data)
-
-
-def apply_hindsight(
-    results: "ResultsStore", summaries: "list[ExposureSummary]", settings: "RoleSettings"
-) -> "list[ExposureSummary]":
-    """Return some summaries of one night with the verdicts that the pages show."""
-    from rapid.judging.hindsight import judge_summaries
-    from rapid.system.running_system import recall_requirements
-
-    try:
-        requirements = settings.requirements or recall_requirements(settings.data)
-        return judge_summaries(results, summaries, requirements).revise(summaries)
-    except ConfigurationError:  # The pages also keep the stored verdicts if the requirements are not valid.
-        return summaries
+    return settings.requirements or recall_requirements(settings.data)

@@ -8,7 +8,6 @@ import typer
 
 from rapid.base.text.plurals import pluralize
 from rapid.cli.exposure_names import EXPOSURES_HELP, resolve_exposures
-from rapid.cli.night_choice import find_requirements
 from rapid.cli.stores import LiveStores, Stores, whoami
 from rapid.errors import BadRequestError, NotFoundError
 
@@ -37,18 +36,18 @@ def grade(
     """
     from payloads.verdict.verdict import Judgement
     from rapid.definitions.exposure.ids import exposure_id_to_day_obs
-    from rapid.judging.hindsight import HindsightCache
+    from rapid.judging.hindsight import NO_HINDSIGHT, read_stored_hindsight
     from rapid.stores.nightlog.night import load_compact_exposure_summaries, select_main_pipeline_summaries
     from rapid.stores.nightlog.store import NightLog
+    from rapid.stores.results.due import NightKey
 
     results, camera, log = stores.results, stores.camera.name, NightLog(stores.results.engine)
-    hindsight = HindsightCache(results, camera, requirements=find_requirements(stores))
     ranges = _read_ranges(exposures, stores)
     computed = {
         summary.exposure: summary.verdict.judgement if summary.verdict else None
         for day_obs, _ in results.nights(camera)
         if any(exposure_id_to_day_obs(first) <= day_obs <= exposure_id_to_day_obs(last) for first, last in ranges)
-        for summary in hindsight.get(day_obs).revise(
+        for summary in (read_stored_hindsight(results, NightKey(camera, "prompt", day_obs)) or NO_HINDSIGHT).revise(
             select_main_pipeline_summaries(load_compact_exposure_summaries(results, camera, day_obs, run="prompt"))
         )
         if any(first <= summary.exposure <= last for first, last in ranges)

@@ -29,7 +29,7 @@ from rapid.cli.file_lists import NullOption
 from rapid.cli.night_choice import NightsArgument, TargetOption, grade_nights, read_nights
 from rapid.cli.options import AsJson, parse_path
 from rapid.cli.output import print_csv, print_json, print_note
-from rapid.cli.stores import DataStores
+from rapid.cli.stores import ReadableStores
 
 CSV_COLUMNS = (
     "file", "grade", "cause", "exposure_id", "filter", "target", "exposure_time_s", "fwhm_arcsec", "fwhm_px",
@@ -41,7 +41,7 @@ MAX_SHOWN = 10
 
 
 def keep(
-    stores: DataStores,
+    stores: ReadableStores,
     day_obs: NightsArgument = None,
     target: TargetOption = None,
     keepers: KeepOption = False,
@@ -69,12 +69,15 @@ def keep(
     """
     from payloads.night.season import weigh_exposures
     from payloads.night.targets import is_of_target
+    from rapid.cli.night_settling import warn_of_unprocessed
     from rapid.cli.raw_search import open_locator
     from rapid.cli.stack_folders import arrange_for_stacking
 
     check_options(null, as_csv, as_json, link=link, by_target=by_target)
     chosen_grades = choose_grades(grades, keep=keepers, rejects=rejects) or KEPT_GRADES
-    nights = grade_nights(stores, read_nights(stores, day_obs, target=target), target=target)
+    selection = read_nights(stores, day_obs, target=target)
+    nights = grade_nights(stores, selection, target=target)
+    warn_of_unprocessed(stores, selection)
     exposures = [
         exposure
         for of_night in nights.values()

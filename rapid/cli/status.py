@@ -16,6 +16,7 @@ from rapid.cli.output import print_json, print_list
 from rapid.cli.status_alerts import describe_firing_alerts
 from rapid.cli.status_labels import describe_verdict, label_detector_state, label_exposure
 from rapid.cli.status_last_hour import RecentResults, read_recent_results
+from rapid.cli.status_settling import read_due_nights
 from rapid.cli.stores import Stores, open_job_queue
 
 if TYPE_CHECKING:
@@ -251,6 +252,10 @@ def status(
         def read_recent(exposure_id: int, _verdict_text: str, _interval_number: float) -> RecentResults:
             return read_recent_results(settings, job_queue.instrument, exposure_id)
 
+        @lru_cache(maxsize=1)
+        def read_due(_interval_number: float) -> dict[int, str | None]:
+            return read_due_nights(settings.results, job_queue.instrument)
+
         def read_newest() -> tuple[dict[str, Any], RecentResults]:
             newest_exposure = _read_newest_exposure(job_queue)
             if not (verdict := newest_exposure.get("verdict")):
@@ -269,10 +274,13 @@ def status(
             newest_exposure, recent = read_newest()
             if alerts and (verdict := newest_exposure.get("verdict")):
                 alerts = [line.replace(one_line(verdict["text"]), "see its verdict above.") for line in alerts]
+            due = read_due(time.monotonic() // REFRESH_S)
+            problems += [f"the grades of {day} cannot be renewed: {one_line(why)}" for day, why in due.items() if why]
             sections = [
                 _format_newest_exposure(newest_exposure, camera, recent),
                 _format_problems_and_alerts(problems, alerts),
             ]
+            sections += [[f"The grades of {pluralize(len(due), 'night')} are being renewed."]] if due else []
             sections += [[describe_disk(disk) for disk in disks if not is_nearly_full(disk)]]
             sections += [_format_queues_and_workers(job_queue.status())] if verbose else []
             return "\n\n".join("\n".join(section) for section in sections if section)
@@ -283,6 +291,7 @@ def status(
                 details = {
                     "newest": newest_exposure,
                     "last_hour": recent.last_hour,
+                    "due_nights": list(read_due(0.0)),
                     "obstacles": _find_causes_of_delay(job_queue),
                 }
                 print_json({**dict(job_queue.status()), **details, "disks": [asdict(disk) for disk in read_disks(0.0)]})

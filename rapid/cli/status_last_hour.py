@@ -43,7 +43,7 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResu
     from payloads.last_hour import PERIOD, describe_last_hour, format_fwhm, get_fwhm
     from payloads.night.exposures import begin_utc, find_check
     from payloads.verdict.grades import LimitedQuantity
-    from rapid.cli.night_choice import apply_hindsight
+    from rapid.cli.night_settling import apply_hindsight
     from rapid.definitions.camera.store import load_camera
     from rapid.definitions.exposure.ids import exposure_id_to_day_obs
     from rapid.stores.nightlog.night import Night, grade_night
@@ -59,7 +59,7 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResu
                 for summary in summaries
                 if (begin_utc(summary) or end) >= end - PERIOD or summary.exposure == exposure_id
             ]
-            summaries = apply_hindsight(results, recent, settings)
+            summaries = apply_hindsight(results, recent, load_camera(camera), settings)
         night = grade_night(results, camera, day_obs, summaries)
     last_hour = describe_last_hour(night, has_pixel_scale=has_pixel_scale)
     newest = next((exposure for exposure in night.exposures if exposure.exposure == exposure_id), None)

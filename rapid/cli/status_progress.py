@@ -10,7 +10,7 @@ from rapid.board.dispatch.commands import MAX_RECENT
 from rapid.board.dispatch.waiting import NO_GATHER, NO_HEAD, count_overdue_summaries, explain_waiting_jobs
 from rapid.board.requests.models import PROMPT
 from rapid.cli.exposure_names import resolve_exposures
-from rapid.cli.night_choice import apply_hindsight
+from rapid.cli.night_settling import apply_hindsight
 from rapid.cli.options import read_exposure
 from rapid.cli.status_folder import describe_folder
 from rapid.cli.status_labels import describe_verdict, label_detector_state, label_exposure
@@ -78,7 +78,7 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
             yield f"quarantined {split_uri(raw.uri)[0]}: {raw.reason}"
     versions = sorted(stores.results.summary_versions(camera, exposure_id), key=lambda summary: summary.version)
     summaries = {summary.pipeline: summary for summary in versions if summary.run == PROMPT}
-    for summary in apply_hindsight(stores.results, list(summaries.values()), stores.settings):
+    for summary in apply_hindsight(stores.results, list(summaries.values()), stores.camera, stores.settings):
         if summary.verdict is not None:
             name = name_exposure(exposure_id, summary.info)
             label = label_exposure(exposure_id, summary.metadata.single_file_name, name)

@@ -3,8 +3,10 @@
 import contextlib
 import getpass
 import os
+import shutil
 import socket
 import sys
+import tempfile
 import weakref
 from datetime import UTC, datetime
 from functools import cached_property
@@ -46,6 +48,8 @@ class Stores:
         self.settings: RoleSettings = make_settings(camera=camera, **overrides)
         self.camera: Camera = load_and_register_camera(self.settings.camera)
         self.now = datetime.now(UTC)
+        self.scratch: Path | None = None
+        """The temporary folder that takes all writes if the data are read-only."""
 
     @cached_property
     def results(self) -> "ResultsStore":
@@ -78,10 +82,11 @@ class Stores:
 
     @property
     def is_stopped(self) -> bool:
-        """Whether the data folder belongs to a `rapid up` that has stopped, and no other Redis has been named."""
-        from rapid.system.running_system import LAST_START_FILE
+        """Whether the data folder belongs to a `rapid up` that has stopped or to an import, and no other Redis has been named."""
+        from rapid.system.running_system import IMPORTED_CAMERAS_FILE, LAST_START_FILE
 
-        return "redis_url" not in self.settings.model_fields_set and (self.settings.data / LAST_START_FILE).exists()
+        is_own_folder = any((self.settings.data / name).exists() for name in (LAST_START_FILE, IMPORTED_CAMERAS_FILE))
+        return "redis_url" not in self.settings.model_fields_set and is_own_folder
 
     def notify(self, kind: str, *, what: str, **details: object) -> None:
         """Notify displays of a change that is already stored. If Redis does not respond, print a warning.
@@ -113,6 +118,17 @@ def _open_data_stores(camera: CameraName = None, data: DataFolderOption = None) 
     return Stores(camera, data=data)
 
 
+def _open_readable_stores(camera: CameraName = None, data: DataFolderOption = None) -> Stores:
+    from rapid.stores.results.location import copy_database, find_read_only_database
+
+    stores = Stores(camera, data=data)
+    if (file := find_read_only_database(stores.settings.results)) is not None:
+        stores.scratch = Path(tempfile.mkdtemp(prefix="rapid-results-"))
+        weakref.finalize(stores, shutil.rmtree, stores.scratch, ignore_errors=True)
+        stores.settings = stores.settings.model_copy(update={"results_url": str(copy_database(file, stores.scratch))})
+    return stores
+
+
 def _open_live_stores(camera: CameraName = None, redis: RedisUrlOption = None, data: DataFolderOption = None) -> Stores:
     return Stores(camera, redis_url=redis, data=data)
 
@@ -141,6 +157,9 @@ def open_job_queue(
 
 DataStores = Annotated[Stores, OpenedBy(_open_data_stores)]
 """The first parameter of a command that needs no running system."""
+
+ReadableStores = Annotated[Stores, OpenedBy(_open_readable_stores)]
+"""The first parameter of a command that changes no input. It works on a temporary copy of a read-only database."""
 
 LiveStores = Annotated[Stores, OpenedBy(_open_live_stores)]
 """The first parameter of a command that also talks to Redis."""

@@ -109,7 +109,10 @@ class RapidData:
 
         An unknown night is a table without rows.
         """
-        rows = [_flatten_row(row) for row in reversed(self.get(f"/api/nights/{day_obs}")["exposures"])]
+        night = self.get(f"/api/nights/{day_obs}")
+        if night.get("is_renewing"):  # The display of an earlier version knows neither this field nor the parameter.
+            night = self.get(f"/api/nights/{day_obs}", wait="true")
+        rows = [_flatten_row(row) for row in reversed(night["exposures"])]
         return self._make_table(
             rows, first_columns=("exposure_id", "seq_num", "image_type", "physical_filter", "begin", "state")
         )

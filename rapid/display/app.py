@@ -68,9 +68,8 @@ from rapid.display.live.archive import NightArchive
 from rapid.display.live.available_roles import poll_available_roles
 from rapid.display.live.broadcast import EventBroadcaster
 from rapid.display.live.follower import EventFollower
-from rapid.display.live.idle_grading import grade_when_idle
 from rapid.display.live.reader import EventReader
-from rapid.display.live.summaries import renew_hindsight
+from rapid.display.live.summaries import follow_settling
 from rapid.display.metrics import metrics_routes
 from rapid.display.pages.handover import handover_routes
 from rapid.display.pages.report import report_routes
@@ -81,7 +80,6 @@ from rapid.display.settings import DisplaySettings
 from rapid.display.site import CameraRouter, make_other_camera_settings
 from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
-from rapid.reports.keepers import GradedNights
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import ResultsStore, open_results
 
@@ -194,7 +192,6 @@ def create_app(
     raw_listing = _open_raw_listing(settings, camera, results)
     image_service = ImageService(archive, DetectorInputFinder(archive, raw_listing), image_cache)
     prefetcher = ImagePrefetcher(image_service)
-    graded = GradedNights(results, products, camera, run=settings.run, requirements=settings.requirements)
 
     readers = [] if readers is None else readers
     readers.append(reader)
@@ -205,8 +202,13 @@ def create_app(
 
     @contextlib.asynccontextmanager
     async def lifespan(_: FastAPI) -> AsyncIterator[None]:
-        grading = renew_hindsight(reader), grade_when_idle(reader, graded)
-        loops = (follower.run(), poll_available_roles(reader), reader.backend_monitor.run(), prefetcher.run(), *grading)
+        loops = (
+            follower.run(),
+            poll_available_roles(reader),
+            reader.backend_monitor.run(),
+            prefetcher.run(),
+            follow_settling(reader),
+        )
         background_tasks = [asyncio.create_task(loop) for loop in loops]
         for task in background_tasks:
             task.add_done_callback(_log_task_failure)
@@ -219,6 +221,7 @@ def create_app(
             await cancel(*background_tasks)
             await image_cache.close()
             await job_queue.close()
+            await asyncio.to_thread(reader.hindsight.close)
             results.close()
 
     app = FastAPI(
@@ -270,7 +273,7 @@ def create_app(
     app.include_router(review_routes(archive))
     app.include_router(calibration_routes(archive))
     app.include_router(report_routes(reader), dependencies=[Depends(make_url_validator(archive))])
-    app.include_router(target_routes(reader, graded))
+    app.include_router(target_routes(reader))
     app.include_router(handover_routes(archive, control_store))
     app.include_router(baseline_routes(reader))
     app.include_router(cluster_routes(reader))

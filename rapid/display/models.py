@@ -218,6 +218,7 @@ class NightView(NoExtraFieldsModel):
     as_of: str = Field(description="Id of the last included event; /api/events gives later ones.")
     day_obs: int
     is_live: bool = Field(description="Whether this is the current night.")
+    is_renewing: bool = Field(default=False, description="Whether the grades do not yet reflect the latest changes.")
     previous: int | None = Field(default=None, description="The previous night with exposures.")
     next: int | None = Field(default=None, description="The next night with exposures.")
     twilight: list[SunCrossing] = Field(default_factory=list, description="Empty if the site is unknown.")

@@ -18,16 +18,17 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind, GatherJob
 from rapid.board.dispatch.settings import GATHER_LEASE_MS
 from rapid.board.dispatch.verdicts import make_revision_data
+from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import is_waiting_for_raws
 from rapid.gather.early_results import decode_arriving_results
-from rapid.gather.late_exposures import LaterVerdictUpdater
 from rapid.gather.metrics import GatherMetrics
+from rapid.gather.settling.background import BackgroundSettler
+from rapid.gather.settling.settler import Settler
 from rapid.gather.summary_maker import SummaryMaker, SummaryStep
-from rapid.gather.sweep import add_donut_pair, add_focus_sweep, refit_sweep
-from rapid.gather.verdict import update_verdicts_of_exposure
+from rapid.gather.sweep import SWEEP_POINTS_PRODUCT, add_donut_pair, add_focus_sweep
 from rapid.gather.wavefront import find_later_partners
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
@@ -39,6 +40,8 @@ MAX_PARALLEL_GATHERS = 4
 """Maximum number of concurrent gather jobs. Mosaics are drawn one at a time, but a slow step delays no other job."""
 
 CLAIM_TIMEOUT_S = 60.0
+SETTLING_STOP_TIMEOUT_S = 2.0
+"""Time allowed for giving up the lease on settling. If a store hangs, the lease expires instead."""
 
 
 class Gatherer:
@@ -85,9 +88,6 @@ class Gatherer:
         self._on_summary = on_summary
         self._lease_ms = lease_ms
         self._requirements = requirements
-        self._later_verdict_updater = LaterVerdictUpdater(
-            results, products, self._announce_change, requirements=requirements
-        )
 
     async def run(self, stop: asyncio.Event) -> None:
         """Gather until ``stop`` is set, then finish the current gathers."""
@@ -95,7 +95,9 @@ class Gatherer:
         log.info("gather ready")
         running: set[asyncio.Task[None]] = set()
         outage = Outage("cannot poll for gather jobs", stop=stop)
-        verdict_update_task = asyncio.create_task(self._later_verdict_updater.run())
+        camera = load_camera(self._job_queue.instrument)
+        settler = Settler(self._summary_maker.recent_results, self._products, camera, requirements=self._requirements)
+        settling = asyncio.create_task(BackgroundSettler(settler, running, self._announce_revision).run(stop))
         while not stop.is_set():
             if len(running) >= MAX_PARALLEL_GATHERS:
                 await run_unless_set(stop, work=wait_for_first(*running))
@@ -110,8 +112,7 @@ class Gatherer:
         if running:
             self._on_stop()
             await asyncio.gather(*running)
-        await cancel(verdict_update_task)
-        await self._later_verdict_updater.finish()
+        await asyncio.wait([settling], timeout=SETTLING_STOP_TIMEOUT_S)
         log.info("gather stopped")
 
     async def read_ahead(self, camera: str) -> None:
@@ -136,7 +137,7 @@ class Gatherer:
                 await self._add_mosaics(summary, gather_job.batch)
                 mosaics_ms = round(1000 * (time.monotonic() - mosaics_start_s))
             self._on_summary(summary)
-            await self._update_related(summary)
+            await self._announce_partner(summary)
             now_ms = await self._job_queue.now_ms() - mosaics_ms  # the metrics are the delays of the verdict
             self._metrics.observe(
                 summary,
@@ -177,22 +178,16 @@ class Gatherer:
         except Exception as error:
             log.exception("mosaics failed", batch=batch.id, error=str(error))
 
-    async def _update_related(self, new_summary: ExposureSummary) -> None:
-        """Update and announce the summaries that depend on a new one: those of the same exposure and of later ones."""
-        try:
-            changed = await asyncio.to_thread(
-                update_verdicts_of_exposure, new_summary, self._results, self._products, requirements=self._requirements
-            )
-            for partner in await asyncio.to_thread(find_later_partners, new_summary, self._results):
-                self._on_summary(partner)
-                changed.append(partner)
-            changed += await asyncio.to_thread(refit_sweep, new_summary, self._results, self._products)
-        except RapidError as error:  # The summary is already published, and the older verdicts remain valid.
-            log.warning("related verdicts not recomputed", exposure_id=new_summary.exposure, error=error.message)
-            return
-        self._later_verdict_updater.record_summary(new_summary)
-        for summary in changed:
-            await self._announce_change(summary)
+    async def _announce_partner(self, new_summary: ExposureSummary) -> None:
+        """Announce the later exposure of a pair, if a new summary has given it its wavefront."""
+        for partner in await asyncio.to_thread(find_later_partners, new_summary, self._results):
+            self._on_summary(partner)
+            await self._announce_change(partner)
+
+    async def _announce_revision(self, summary: ExposureSummary) -> None:
+        if SWEEP_POINTS_PRODUCT in summary.products:
+            self._on_summary(summary)
+        await self._announce_change(summary)
 
     async def _announce_change(self, summary: ExposureSummary) -> None:
         key = BatchKey(run=summary.run, exposure_id=summary.exposure, pipeline=summary.pipeline)

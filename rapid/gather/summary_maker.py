@@ -23,7 +23,7 @@ from rapid.errors import RapidError, Retry
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import summarise
 from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_draw
-from rapid.gather.sweep import add_donut_pair, add_focus_sweep
+from rapid.gather.sweep import add_donut_pair
 from rapid.gather.verdict import add_verdict
 from rapid.gather.wavefront import WavefrontStep
 from rapid.stores.products.naming import summary_key
@@ -40,7 +40,7 @@ SummaryStep = Callable[[ExposureSummary, ResultsStore, ProductsStore], None]
 """A function that adds data to a summary in place. The steps of plugins run after the mosaic is drawn."""
 
 MAX_LATER_NEIGHBOURS = 4
-"""Maximum number of later exposures of a sweep or a pair that are expected to be gathered together with an exposure."""
+"""Maximum number of later exposures of a pair that are expected to be gathered together with an exposure."""
 MAX_NEARBY_SUMMARIES = 40
 """Maximum number of summaries, of all pipelines, that are searched for them and for the earlier ones."""
 
@@ -104,11 +104,11 @@ class SummaryMaker:
         # Store the database row first. The results store refuses it if another gather has taken over the lease, and the
         # exception then keeps this process from writing the JSON document too.
         self._results.put_summary(summary)
-        # Two exposures that are gathered at the same time do not find each other. Each looks again once it is stored, so
-        # at least one of them then finds the other.
+        # The halves of a pair that are gathered at the same time do not find each other. Each looks again once it is
+        # stored, because the active optics cannot wait until the night is settled.
         if self._list_neighbours(summary) - neighbours:
             for step in self._steps:
-                if step in (add_focus_sweep, add_donut_pair) or isinstance(step, WavefrontStep):
+                if step is add_donut_pair or isinstance(step, WavefrontStep):
                     self._run_step(step, summary)
             self._results.put_summary(summary)
         key = summary_key(summary, kind="summary", extension="json")
@@ -125,8 +125,8 @@ class SummaryMaker:
             return add_pending_mosaics(summary, self.recent_results, self._products, self._array_pool)
 
     def _list_neighbours(self, summary: ExposureSummary) -> set[tuple[int, int]]:
-        """Return the exposure and version of the stored summaries that may belong to the same sweep or donut pair."""
-        if summary.image_type not in {ImageType.FOCUS.value, ImageType.CWFS.value}:
+        """Return the exposure and version of the stored summaries that may belong to the same donut pair."""
+        if summary.image_type != ImageType.CWFS.value:
             return set()
         before = summary.exposure + MAX_LATER_NEIGHBOURS + 1
         nearby = self._results.summaries(

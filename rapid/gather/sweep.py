@@ -27,6 +27,12 @@ from rapid.stores.results.store import ResultsStore
 SWEEP_POINTS_PRODUCT = "focus_sweep_points"
 """Name of the product that holds the points of a sweep."""
 
+SERIES_RESULTS = frozenset({
+    "n_sweep_points", "focus_note", "best_focus_mm", "best_focus_error_mm", "best_fwhm_arcsec", "best_focus_outside_sweep",
+    "best_focus_position", "best_focus_position_error", "focuser_unit", "focus_offset_um", SWEEP_POINTS_PRODUCT, "focus_sweep",
+})  # fmt: skip
+"""The metrics and products that come from the fit of a sweep or a pair, and that a new fit replaces."""
+
 
 def find_group(summary: ExposureSummary, results: ResultsStore) -> list[ExposureSummary]:
     """Return the newest summary of each exposure with a summary's GROUPID header, including itself, in exposure order.
@@ -55,8 +61,6 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
     """Fit best focus if a summary belongs to a focus sweep with enough points, and store the points."""
     if summary.image_type != ImageType.FOCUS.value:
         return
-    if summary.metrics.get("focus_note"):  # from an attempt with fewer points
-        summary.metrics["focus_note"] = None
     points = SweepPoints.from_summaries(find_group(summary, results))
     metrics = points.metrics()
     is_fitted = "best_focus_mm" in metrics
@@ -72,27 +76,12 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
         add_product(summary, products, SWEEP_POINTS_PRODUCT, "json", points.model_dump_json().encode())
 
 
-def refit_sweep(late_summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> list[ExposureSummary]:
-    """Fit a sweep again at its last exposure, where readers expect the result; return the changed summaries.
-
-    Workers take the newest exposure first, so the last one may have been fitted before the other points existed.
-    """
-    if late_summary.image_type != ImageType.FOCUS.value:
-        return []
-    last = find_group(late_summary, results)[-1]
-    if last is late_summary:
-        return []
-    add_focus_sweep(last, results, products)
-    stored = add_to_published(last, results, products, metrics=last.metrics, products=last.products)
-    return [] if stored is None else [stored]
-
-
 def add_recognised_sweep(summary: ExposureSummary, results: ResultsStore) -> None:
     """Add the metrics of best focus if the verdict has recognised a sweep that no header announces."""
     if summary.verdict is None or not summary.verdict.is_in_sweep or summary.image_type == ImageType.FOCUS.value:
         return
     camera = load_camera(summary.camera)
-    night = FocusStore(results, camera, summary.run).read_night(summary.day_obs)
+    night = FocusStore(results, camera, summary.run).read_night(summary.day_obs, last_exposure=summary.exposure)
     sweep, focuser = night.sweep_by_exposure.get(summary.exposure), camera.headers.focus
     if sweep is not None and (best := sweep.best) is not None:
         unit_mm = focuser.unit_mm if focuser else 1.0

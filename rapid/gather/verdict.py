@@ -9,9 +9,7 @@ import structlog
 from payloads.verdict.verdict import Judgement, NotMeasured, Verdict
 from rapid.errors import RapidError, Retry
 from rapid.gather.sweep import add_recognised_sweep
-from rapid.judging.verdicts import N_NEARBY_SUMMARIES, judge_again, judge_summary
-from rapid.stores.products.store import ProductsStore
-from rapid.stores.products.summary_document import put_summary
+from rapid.judging.verdicts import judge_summary
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -51,30 +49,3 @@ def add_verdict(
             judgement=Judgement.CANNOT_TELL, reason="judging failed.", not_measured=(not_measured,)
         )
     summary.timings["verdict_s"] = time.perf_counter() - start
-
-
-def update_verdicts_of_exposure(
-    auxiliary_summary: ExposureSummary,
-    results: ResultsStore,
-    products: ProductsStore,
-    *,
-    requirements: Path | None = None,
-) -> list[ExposureSummary]:
-    """Recompute an exposure's verdict after its wavefront or guider summary is made; return the changed summaries."""
-    if auxiliary_summary.verdict is not None:
-        return []
-    changed = []
-    for summary in results.summaries(
-        auxiliary_summary.camera,
-        day_obs=auxiliary_summary.day_obs,
-        run=auxiliary_summary.run,
-        before=auxiliary_summary.exposure + 1,
-        limit=N_NEARBY_SUMMARIES,
-    ):
-        if summary.exposure != auxiliary_summary.exposure or summary.verdict is None:
-            continue
-        updated_summary = judge_again(summary, results, requirements=requirements)
-        if updated_summary is not None:
-            put_summary(updated_summary, products, read_stored=results.same_summary)
-            changed.append(updated_summary)
-    return changed

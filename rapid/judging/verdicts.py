@@ -20,7 +20,7 @@ from payloads.verdict.features.units import convert_to_camera, with_gain_of_came
 from payloads.verdict.grades import SEVERITY
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.judge import is_judged_by_features, select_science
-from payloads.verdict.requirements import Requirement
+from payloads.verdict.requirements import Requirement, Requirements
 from payloads.verdict.table import ExposureTable
 from payloads.verdict.verdict import UnmeasuredCode, Verdict
 from rapid.definitions.camera.models import Camera
@@ -38,6 +38,8 @@ log = structlog.get_logger()
 
 N_NEARBY_SUMMARIES = 12
 """Number of summaries to read: this exposure and at least three before it, with up to three pipelines each."""
+N_RECENT_REFERENCES = 3
+"""Number of preceding exposures on which the features depend even with a catalogue."""
 COMPARISON_CODES = frozenset({UnmeasuredCode.TRANSPARENCY, "baseline"})
 """The codes in `Verdict.not_measured` of the checks that need other exposures: cloud and the usual FWHM."""
 AUXILIARY_PREFIXES = ("wavefront_", "guider_")
@@ -58,6 +60,7 @@ def judge_summary(
     measured: dict[str, float] | None = None,
     features: Features | None = None,
     camera: Camera | None = None,
+    stores_features: bool = True,
 ) -> Verdict | None:
     """Store the features of a summary's exposure and return its verdict; None if it has no science images.
 
@@ -73,6 +76,8 @@ def judge_summary(
         The exposure's features, if they are known to be unchanged.
     camera
         The definition of the summary's camera; None to load it by name.
+    stores_features
+        False if the given features are the stored ones.
 
     Raises
     ------
@@ -90,31 +95,54 @@ def judge_summary(
     if not is_judged_by_features(summary, camera):
         return series.judge_without_features(summary, camera)
     if features is None:
-        table, setup = ExposureTable(store.tonight(summary)), read_setup(summary, camera)
-        tonight = table.select(table.is_valid)
-        features = extract_features(
-            summary,
-            camera,
-            select_science(summary, camera, results.results_of(summary) if found is None else found),
-            loaded_requirements,
-            auxiliary={
-                name: value
-                for other in results.summaries_of_other_pipelines(summary)
-                for name, value in other.metrics.items()
-                if name.startswith(AUXILIARY_PREFIXES)
-            },
-            references=_find_references(summary, setup, tonight, results, store),
-            other_filter=_find_same_sky_in_other_filter(summary, setup, tonight, results),
-            late_detectors=_find_late_detectors(summary, _read_earlier_summaries(summary, store, results)),
-        )
-    features = with_dark_sky(features, loaded_requirements.dark_sky_e_s.get(camera.name, {}))
-    if epoch := store.find_clock_epoch(summary):
-        features = features.model_copy(update={"clock_epoch": epoch})
+        found = results.results_of(summary) if found is None else found
+        features = measure_features(summary, found, results, store, camera=camera, requirements=loaded_requirements)
+    else:
+        features = _complete(features, summary, store, loaded_requirements)
     verdict = series.judge(summary, features)
-    store.put(summary, features)
+    if stores_features:
+        store.put(summary, features)
     if measured is not None:
         measured.update(_read_star_focus(features))
     return verdict
+
+
+def measure_features(
+    summary: ExposureSummary,
+    found: Iterable[DetectorResult],
+    results: ResultsStore,
+    store: FeatureStore,
+    *,
+    camera: Camera,
+    requirements: Requirements,
+) -> Features:
+    """Return the features of an exposure, from its detectors' results and the earlier exposures. Nothing is stored."""
+    table, setup = ExposureTable(store.references_tonight(summary)), read_setup(summary, camera)
+    tonight = table.select(table.is_valid)
+    features = extract_features(
+        summary,
+        camera,
+        select_science(summary, camera, found),
+        requirements,
+        auxiliary={
+            name: value
+            for other in results.summaries_of_other_pipelines(summary)
+            for name, value in other.metrics.items()
+            if name.startswith(AUXILIARY_PREFIXES)
+        },
+        references=_find_references(summary, setup, tonight, results, store),
+        other_filter=_find_same_sky_in_other_filter(summary, setup, tonight, results),
+        late_detectors=_find_late_detectors(summary, _read_earlier_summaries(summary, store, results)),
+    )
+    return _complete(features, summary, store, requirements)
+
+
+def _complete(
+    features: Features, summary: ExposureSummary, store: FeatureStore, requirements: Requirements
+) -> Features:
+    features = with_dark_sky(features, requirements.dark_sky_e_s.get(summary.camera, {}))
+    epoch = store.find_clock_epoch(summary)
+    return features.model_copy(update={"clock_epoch": epoch}) if epoch else features
 
 
 def _read_earlier_summaries(
@@ -133,32 +161,6 @@ def _read_earlier_summaries(
             return
         yield previous
         summary = previous
-
-
-def judge_again(
-    summary: ExposureSummary, results: ResultsStore, *, requirements: Path | None = None
-) -> ExposureSummary | None:
-    """Judge a stored summary again after further measurements; return it if its verdict has changed."""
-    verdict = judge_summary(summary, results, requirements=requirements)
-    if verdict is None or verdict == summary.verdict:
-        return None
-    return results.add_to_summary(summary, verdict=verdict)
-
-
-def judge_with_new_history(
-    summary: ExposureSummary, results: ResultsStore, *, requirements: Path | None = None
-) -> ExposureSummary | None:
-    """Judge a stored summary again after an earlier exposure arrived late; return it if its verdict's text changed."""
-    features = FeatureStore(results.engine).get(summary)
-    # The features can be reused if the photometry is calibrated against the catalogue. If it is relative to a
-    # reference exposure, the new earlier exposure may change it.
-    is_reusable = (
-        features is not None and features.photometry is not None and features.photometry.system == CATALOGUE_SYSTEM
-    )
-    verdict = judge_summary(summary, results, requirements=requirements, features=features if is_reusable else None)
-    if verdict is None or (summary.verdict is not None and verdict.text == summary.verdict.text):
-        return None
-    return results.add_to_summary(summary, verdict=verdict)
 
 
 def judge_stored_night(
@@ -283,6 +285,8 @@ def _find_late_detectors(summary: ExposureSummary, earlier: Iterable[ExposureSum
     """
     if summary.reason is not GatherReason.TIMEOUT or not summary.n_finished:
         return frozenset()
+    if summary.verdict is not None and not summary.verdict.is_provisional:
+        return frozenset()  # No further version will follow a final verdict.
     last_final = next(
         (other for other in earlier if other.verdict is not None and not other.verdict.is_provisional), None
     )
@@ -356,7 +360,7 @@ def _find_same_sky_in_other_filter(
     Such a pair suggests that the filter did not move.
     """
     sky_level_e = summary.metrics.get("sky_level_e_median")
-    for earlier_features in reversed(tonight[-3:]):
+    for earlier_features in reversed(tonight[-N_RECENT_REFERENCES:]):
         other_setup, sky = earlier_features.setup, earlier_features.background
         if not (setup.wavelength_nm and other_setup.wavelength_nm and sky and isinstance(sky_level_e, float)):
             continue

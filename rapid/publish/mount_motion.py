@@ -7,19 +7,18 @@ import time
 from collections.abc import Callable
 from datetime import datetime
 from functools import lru_cache
-from pathlib import Path
 
 import structlog
 
 from payloads.mount.metrics import IMAGE_MOTION_METRIC, add_fwhm_share, get_time_span
 from rapid.base.text.plurals import pluralize
-from rapid.judging.verdicts import judge_again
 from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, read_mount
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
+from rapid.stores.results.due_schema import DueWork
 from rapid.stores.results.models import DetectorResult, ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore
 
@@ -41,8 +40,6 @@ class MountMotionDestination(ResultsDestination):
     ----------
     notify
         Called with each extended summary, to notify the displays.
-    requirements
-        The site's file of image-quality requirements, which is needed to recompute the verdict with the mount's motion.
     products
         The store for the plot; without it, none is drawn.
     """
@@ -55,7 +52,6 @@ class MountMotionDestination(ResultsDestination):
         results: ResultsStore,
         notify: SummaryCallback,
         *,
-        requirements: Path | None = None,
         products: ProductsStore | None = None,
     ) -> None:
         self.outbox = {"n_parallel": 2, "pause_s": config.retry_s, "pause_max_s": config.retry_s}
@@ -63,7 +59,6 @@ class MountMotionDestination(ResultsDestination):
         self._measure = lru_cache(CACHE_SIZE)(self._measure_and_draw)
         self._products = products
         self._telemetry_timeout_s = config.give_up_s
-        self._requirements = requirements
         self._results = results
         self._notify = notify
         self._first_query_s: dict[str, float] = {}
@@ -118,11 +113,8 @@ class MountMotionDestination(ResultsDestination):
             products[MOUNT_PLOT_PRODUCT] = summary_key(summary, kind=MOUNT_PLOT_PRODUCT, extension="png")
             self._products.put(products[MOUNT_PLOT_PRODUCT], plot, content_type="image/png")
         updated_summary = self._results.add_to_summary(
-            summary, metrics=add_fwhm_share(metrics, summary), products=products
+            summary, metrics=add_fwhm_share(metrics, summary), products=products, due=DueWork.VERDICTS
         )
         if updated_summary is not None:
-            if updated_summary.verdict is not None and metrics[IMAGE_MOTION_METRIC] is not None:
-                judged_summary = judge_again(updated_summary, self._results, requirements=self._requirements)
-                updated_summary = judged_summary or updated_summary
             self._notify(updated_summary)
         del self._first_query_s[parcel.key]

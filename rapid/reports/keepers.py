@@ -1,16 +1,8 @@
-"""Grade the exposures of many nights, by their verdicts with hindsight and the observers' overrides.
+"""Grade the exposures of many nights, by their verdicts with hindsight and the observers' overrides."""
 
-Judging a season again takes minutes. The grades of each night are therefore cached among the products, under a
-checksum of everything that they depend on. An import fills the cache, and so does an idle display. It may be deleted
-at any time.
-"""
-
-import contextlib
-import hashlib
-import zlib
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Sequence
 from dataclasses import dataclass
-from functools import cached_property, partial
+from functools import cached_property
 from operator import attrgetter
 from pathlib import Path
 
@@ -18,17 +10,14 @@ from pydantic import TypeAdapter
 
 from payloads.night.season import GradedExposure, grade_exposures
 from payloads.night.targets import CountedExposure
-from payloads.verdict.requirements import load_requirements
-from rapid import __version__
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
-from rapid.errors import NotFoundError, StoreError
-from rapid.judging.hindsight import judge_whole_night
+from rapid.errors import ConfigurationError
+from rapid.judging.dependencies import hash_settings
+from rapid.judging.hindsight import Hindsight, judge_whole_night, read_stored_hindsight
 from rapid.stores.nightlog.night import grade_night, load_compact_exposure_summaries, select_main_pipeline_summaries
-from rapid.stores.products.naming import make_grades_key
-from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.observer_input import read_observer_input
-from rapid.stores.results.observer_limits import ObserverLimitStore
+from rapid.stores.results.due import DueStore, NightKey
+from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 _EXPOSURES, _COUNTED = TypeAdapter(list[GradedExposure]), TypeAdapter(list[CountedExposure])
@@ -68,79 +57,59 @@ def graded_exposures(
         Raised if ``requirements``, the site's file, is not valid.
     """
     hindsight = judge_whole_night(results, camera, day_obs, run=run, requirements=requirements)
-    stored = select_main_pipeline_summaries(load_compact_exposure_summaries(results, camera, day_obs, run=run))
-    return grade_exposures(grade_night(results, camera, day_obs, hindsight.revise(stored)), load_camera(camera), stored)
+    summaries = load_compact_exposure_summaries(results, camera, day_obs, run=run)
+    return apply_grades(results, load_camera(camera), day_obs, summaries, hindsight)
 
 
-class GradedNights:
-    """The cached results of `graded_exposures`. Methods block."""
+def apply_grades(
+    results: ResultsStore, camera: Camera, day_obs: int, summaries: Sequence[ExposureSummary], hindsight: Hindsight
+) -> list[GradedExposure]:
+    """Return the exposures of a night with their hindsight and the observers' grades."""
+    stored = select_main_pipeline_summaries(summaries)
+    return grade_exposures(grade_night(results, camera.name, day_obs, hindsight.revise(stored)), camera, stored)
+
+
+class SettledNights:
+    """Reads the hindsight of nights for reports and lists.
+
+    A night that was settled with other limits, or that is among the ``unsettled`` ones, is judged without being stored.
+    """
 
     def __init__(
         self,
         results: ResultsStore,
-        products: ProductsStore,
         camera: Camera,
         *,
         run: str = "prompt",
         requirements: Path | None = None,
+        unsettled: Collection[int] = (),
     ) -> None:
-        self._results, self._products, self._camera = results, products, camera
-        self._run, self._requirements = run, requirements
-        self._key = partial(make_grades_key, camera.name, run)
-        self._unwritten: dict[int, bytes] = {}
+        self._results, self._camera, self._run = results, camera, run
+        self._requirements, self._unsettled = requirements, unsettled
+        self._store = DueStore(results.engine)
 
-    def read(self, days: Collection[int]) -> dict[int, GradedNight | None]:
-        """Return some nights, oldest first; None for a night that has to be judged again."""
-        return {day: self._read(day, stamp) for day, stamp in self._list_stamps(days)}
-
-    def read_all(self) -> dict[int, GradedNight | None]:
-        """Return `read` for all nights."""
-        return self.read({day_obs for day_obs, _ in self._results.nights(self._camera.name)})
-
-    def judge(self, days: Collection[int]) -> Iterator[tuple[int, GradedNight]]:
-        """Judge some nights, oldest first. Each is yielded once it is in the cache."""
-        for day_obs, stamp in self._list_stamps(days):
-            exposures = graded_exposures(
-                self._results, self._camera.name, day_obs, run=self._run, requirements=self._requirements
-            )
-            night = GradedNight.encode(exposures)
-            self._unwritten[day_obs] = _seal(stamp, night.document) + b"\n" + night.document
-            with contextlib.suppress(StoreError):  # Users who may not write products keep the night in memory.
-                self._products.put(self._key(day_obs), self._unwritten[day_obs])
-                del self._unwritten[day_obs]
-            yield day_obs, night
-
-    def _read(self, day_obs: int, stamp: bytes) -> GradedNight | None:
-        with contextlib.suppress(NotFoundError, StoreError):
-            seal, _, document = (self._unwritten.get(day_obs) or self._products.get(self._key(day_obs))).partition(
-                b"\n"
-            )
-            if seal == _seal(stamp, document):
-                return GradedNight(document)
-        return None
-
-    def _list_stamps(self, days: Collection[int]) -> Iterator[tuple[int, bytes]]:
-        """Yield the checksum of each night's inputs. They include the earlier nights, which give it its baselines."""
-        results, name, last_day = self._results, self._camera.name, max(days, default=0)
-        settings = (
-            __version__,
-            [*GradedExposure.model_fields],
-            self._camera.model_dump_json(),
-            load_requirements(self._requirements),
+    def read_grades(self, day_obs: int) -> GradedNight:
+        """Return the graded exposures of a night; raises `ConfigurationError` if the requirements are not valid."""
+        night = NightKey(self._camera.name, self._run, day_obs)
+        if self._is_stored(night) and (document := self._store.read_document(night, "grades")):
+            return GradedNight(document)
+        return GradedNight.encode(
+            graded_exposures(self._results, night.camera, day_obs, run=self._run, requirements=self._requirements)
         )
-        inputs, observers = hashlib.sha256(repr(settings).encode()), read_observer_input(results.engine, name)
-        for day_obs in sorted(day for day, _ in results.nights(name) if day <= last_day):
-            ignored = [
-                (exposure_id, exposure_id in observers.accepted)
-                for exposure_id in observers.ignored_by_night.get(day_obs, ())
-            ]
-            inputs.update(repr((day_obs, results.night_stamp(name, day_obs=day_obs, run=self._run), ignored)).encode())
-            if day_obs in days:
-                limits = ObserverLimitStore(results.engine).list_in_force(name, day_obs)
-                own = (inputs.hexdigest(), grade_night(results, name, day_obs, ()), limits)
-                yield day_obs, hashlib.sha256(repr(own).encode()).digest()
 
+    def read_hindsight(self, day_obs: int) -> Hindsight:
+        """Return the verdicts of a night. If the requirements are not valid, there are none, and ``problem`` says why."""
+        night = NightKey(self._camera.name, self._run, day_obs)
+        try:
+            if self._is_stored(night) and (stored := read_stored_hindsight(self._results, night)):
+                return stored
+            return judge_whole_night(
+                self._results, night.camera, day_obs, run=self._run, requirements=self._requirements
+            )
+        except ConfigurationError as error:
+            return Hindsight(problem=error.message)
 
-def _seal(stamp: bytes, document: bytes) -> bytes:
-    """Return a checksum that fails if the inputs of a night have changed, or if its document is damaged."""
-    return b"%s %x" % (stamp.hex().encode(), zlib.crc32(document))
+    def _is_stored(self, night: NightKey) -> bool:
+        settings = hash_settings(self._camera, self._requirements)
+        stamp = self._store.read_stamp(night)
+        return stamp is not None and stamp.settings == settings and night.day_obs not in self._unsettled

@@ -44,6 +44,4 @@ def make_mount_motion(
         publish_coroutine = job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data=make_revision_data(summary))
         asyncio.run_coroutine_threadsafe(publish_coroutine, loop).result()
 
-    return (
-        MountMotionDestination(config, results, publish_summary, requirements=settings.requirements, products=products),
-    )
+    return (MountMotionDestination(config, results, publish_summary, products=products),)

@@ -1,11 +1,10 @@
 """The signals of starlight: how much fainter the stars are than under a clear sky, which is learned from other exposures."""
 
 import math
-from datetime import UTC, datetime
+from datetime import datetime
 from functools import cached_property
 
 import numpy as np
-from numpy.lib.stride_tricks import sliding_window_view
 
 from payloads.verdict.estimators import (
     MIN_BASELINE_EXPOSURES,
@@ -19,6 +18,7 @@ from payloads.verdict.estimators import (
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, RegionKind
 from payloads.verdict.peers import CLEARLY_FAINTER_MAG, Night
 from payloads.verdict.requirements import Thresholds
+from payloads.verdict.signals.earlier_nights import N_THROUGHPUT_NIGHTS, find_throughput_decline
 from payloads.verdict.signals.expected_background import find_growth
 from payloads.verdict.signals.field import FieldSignals
 from payloads.verdict.signals.sky import SkySignals
@@ -28,10 +28,6 @@ from payloads.verdict.table import Mask
 
 THROUGHPUT_PRIOR_MAG, MAX_THROUGHPUT_OFFSET_MAG = 0.055, 0.25
 """Uncertainty of a predicted zero point, and the largest offset from it that one night's exposures can establish."""
-N_THROUGHPUT_NIGHTS = 4
-"""Number of recent nights among which the clearest sets the throughput. With more, a slow decline would look like cloud."""
-N_DRIFT_NIGHTS = 5
-"""Number of successive nights that are compared for a decline of the throughput."""
 CLEAR_PRIOR_MAG, MIN_CLEAR_SCATTER_MAG = 0.03, 0.015
 """Scatter of the zero point under a clear sky: the prior before it is measured, and its lower limit."""
 MAX_DIMMING_ERROR_MAG = 0.12
@@ -236,18 +232,7 @@ class LightSignals:
         is_first = not np.isfinite(self._night.table.dimming_mag[peers.comparable & peers.earlier]).any()
         if not (self.has_catalogue and is_first):
             return None
-
-        nights = self._night.nights_in_setup
-        levels = {night.day_obs: night.clear_dimming.value for night in nights if night.clear_dimming}
-        if len(levels) < 2 * N_DRIFT_NIGHTS:
-            return None
-
-        runs = sliding_window_view(list(levels.values()), N_DRIFT_NIGHTS)
-        medians = np.median(runs, axis=1)
-        decline_mag = float(runs[-1].min() - medians.min())
-
-        best_day_obs = list(levels)[medians.argmin() + N_DRIFT_NIGHTS // 2]
-        return decline_mag, datetime.strptime(str(best_day_obs), "%Y%m%d").replace(tzinfo=UTC)
+        return find_throughput_decline(self._night.nights_in_setup)
 
 
 def _with_clear_scatter(level: Baseline) -> Baseline:

@@ -16,8 +16,9 @@ from payloads.verdict.estimators import (
 )
 from payloads.verdict.features.models import Background
 from payloads.verdict.peers import Night
+from payloads.verdict.signals.earlier_nights import find_usual_sky_excess
 from payloads.verdict.signals.expected_background import find_growth, predict_background, predict_variance_at_level
-from payloads.verdict.signals.usual import MIN_ESTABLISHED_NIGHTS, UsualValues
+from payloads.verdict.signals.usual import UsualValues
 from payloads.verdict.sky_model import predict_twilight_ratio
 from payloads.verdict.table import Mask
 
@@ -115,15 +116,7 @@ class SkySignals:
     def over_dark_sky(self) -> float:
         """The level relative to a dark sky. After several nights, the darker of them replace the configured level."""
         over_configured = self.level_e / self._night.own(self._night.table.dark_level_e)
-
-        quantity = BaselineQuantity.LOG_SKY_EXCESS
-        baselines = [night.quantities.get(quantity.name) for night in self._night.nights_in_setup]
-        excesses = np.array([baseline.value for baseline in baselines if baseline])
-        if len(excesses) < MIN_ESTABLISHED_NIGHTS:
-            return over_configured
-
-        usual_excess = min(find_quantile(excesses, 0.25), quantity.value.maximum)
-        return over_configured / math.exp(usual_excess)
+        return over_configured / math.exp(find_usual_sky_excess(self._night.nights_in_setup))
 
     @property
     def is_dark_sky_known(self) -> bool:

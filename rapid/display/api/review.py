@@ -13,7 +13,6 @@ from rapid.board.dispatch.models import EventKind
 from rapid.display.api.nightlog import name_observer
 from rapid.display.api.routes import DayObs
 from rapid.display.live.archive import NightArchive
-from rapid.display.live.summaries import read_hindsight
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
 from rapid.reports.limit_trials import GENEROUS_LIMITS, LimitTrial, LimitTrials
@@ -72,10 +71,6 @@ def review_routes(archive: NightArchive) -> APIRouter:
     async def announce(what: str, day_obs: int) -> None:
         await reader.announce(EventKind.LOG_CHANGED, "log", {"what": what, "day_obs": day_obs})
 
-    async def announce_limit(day_obs: int) -> None:
-        await read_hindsight(reader, day_obs)
-        await announce("limit", day_obs)
-
     @router.post("/grades", status_code=201, summary="Grade several exposures")
     async def grade(day_obs: DayObs, request: GradeRequest, user: Author) -> LogEntryIds:
         """Write an entry for each exposure into the night log. Send the response to `retractions` to undo this."""
@@ -113,12 +108,12 @@ def review_routes(archive: NightArchive) -> APIRouter:
         """Apply a limit to this night and to all later ones. An exposure beyond it is Bad."""
         author, now = name_observer(user), datetime.now(UTC)
         await asyncio.to_thread(limits.accept, camera, day_obs, *request.check(), author=author, now=now)
-        await announce_limit(day_obs)
+        await announce("limit", day_obs)
 
     @router.delete("/limits/{limit_id}", status_code=204, summary="Remove a limit")
     async def remove(day_obs: DayObs, limit_id: Annotated[int, Path(gt=0, le=2**53)], user: Author) -> None:
         """Remove an accepted limit from all nights."""
         await asyncio.to_thread(limits.remove, camera, limit_id, by=name_observer(user), now=datetime.now(UTC))
-        await announce_limit(day_obs)
+        await announce("limit", day_obs)
 
     return router

@@ -20,7 +20,7 @@ from rapid.display.api.night_csv import night_as_csv
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.broadcast import ServerSentEvent, heartbeat
 from rapid.display.live.reader import EventReader
-from rapid.display.live.summaries import read_night_summaries
+from rapid.display.live.summaries import read_night_summaries, wait_for_hindsight
 from rapid.display.models import (
     CameraView,
     ExposureView,
@@ -31,6 +31,7 @@ from rapid.display.models import (
     NowView,
     VerdictView,
 )
+from rapid.head.unprocessed import describe_unprocessed
 from rapid.reports.rollup import roll_up
 from rapid.stores.nightlog.night import grade_night
 from rapid.stores.nightlog.store import NightLog
@@ -70,8 +71,15 @@ def api_routes(archive: NightArchive) -> APIRouter:
         summary="A night, newest exposure first",
         response_model=NightView,
     )
-    async def night(day_obs: DayObs, accept_encoding: Annotated[str, Header(include_in_schema=False)] = "") -> Response:
+    async def night(
+        day_obs: DayObs,
+        *,
+        wait: Annotated[bool, Query(description="Wait until the grades reflect all changes so far.")] = False,
+        accept_encoding: Annotated[str, Header(include_in_schema=False)] = "",
+    ) -> Response:
         """Return a night's exposures; a night without any is empty, not an error."""
+        if wait:
+            await wait_for_hindsight(reader, day_obs)
         compressed = await archive.compressed_night(day_obs)
         headers = {"Vary": "Accept-Encoding"}
         if "gzip" in accept_encoding:
@@ -84,8 +92,10 @@ def api_routes(archive: NightArchive) -> APIRouter:
     async def night_csv(day_obs: DayObs) -> Response:
         """Return all columns of all exposures, oldest first, with the observers' flags and comments.
 
-        ``verdict`` is the computed grade, and ``grade`` the one that counts, which may be an observer's.
+        ``verdict`` is the computed grade, and ``grade`` the one that counts, which may be an observer's. The response waits
+        until the night is settled. Its header ``X-Rapid-Warning`` names raws and calibs that are still unprocessed.
         """
+        await wait_for_hindsight(reader, day_obs)
         view = await archive.night(day_obs)
         log_entries = await reader.query_results(
             lambda: NightLog(results.engine).entries(archive.camera.name, day_obs=day_obs)
@@ -95,6 +105,8 @@ def api_routes(archive: NightArchive) -> APIRouter:
         text = await asyncio.to_thread(night_as_csv, view.exposures, observed, log_entries, unmeasured)
         name = f"{archive.camera.name}_{day_obs}.csv"
         headers = {"Content-Disposition": f'attachment; filename="{name}"'}
+        if warnings := await reader.query_results(lambda: describe_unprocessed(results, archive.camera, day_obs)):
+            headers["X-Rapid-Warning"] = "; ".join(warnings)
         return Response(text, media_type="text/csv; charset=utf-8", headers=headers)
 
     @router.get("/api/exposures/{exposure_id}", tags=["exposures"], summary="One exposure")
@@ -110,6 +122,7 @@ def api_routes(archive: NightArchive) -> APIRouter:
     @router.get("/api/nights/{day_obs}/rollup", tags=["exposures"], summary="Statistics of a night")
     async def rollup(day_obs: DayObs) -> NightRollup:
         """Return counts by type and filter, missing results with reasons, and the distribution of the main metrics."""
+        await wait_for_hindsight(reader, day_obs)
         summaries = await read_night_summaries(reader, day_obs)
         return await asyncio.to_thread(roll_up, archive.camera.name, day_obs, summaries, run=reader.settings.run)
 

@@ -1,36 +1,44 @@
 """The time of each target over all nights."""
 
 import asyncio
-import time
+from concurrent.futures import Future
 
 from fastapi import APIRouter
 
 from payloads.night.season import Season, add_up_season
+from payloads.night.targets import CountedExposure
+from rapid.base.http.fair_queue import release_slot
 from rapid.display.live.reader import EventReader
-from rapid.reports.keepers import GradedNights
-
-MAX_JUDGING_S = 1.0
-"""Time after which a request begins to judge no further night."""
+from rapid.display.live.summaries import PAGE_TIMEOUT_S, wait_for_settling
+from rapid.reports.keepers import GradedNight
 
 
-def target_routes(reader: EventReader, graded: GradedNights) -> APIRouter:
+def target_routes(reader: EventReader) -> APIRouter:
     """Return the route of the targets."""
     router = APIRouter(tags=["night log"])
     one_at_a_time = asyncio.Lock()
+    hindsight = reader.hindsight
+    settling: Future[None] | None = None
 
-    def read_season() -> Season:
-        nights = graded.read_all()
-        deadline_s = time.monotonic() + MAX_JUDGING_S
-        for day_obs, night in graded.judge([day for day, cached in nights.items() if cached is None]):
-            nights[day_obs] = night
-            if time.monotonic() > deadline_s:
-                break
-        return add_up_season({day: night.counted if night else None for day, night in nights.items()}, reader.camera)
+    def read_night(day_obs: int, *, is_settled: bool) -> list[CountedExposure] | None:
+        night = hindsight.name_night(day_obs)
+        document = hindsight.store.read_document(night, "grades")
+        if (not is_settled or document is None) and hindsight.store.is_due(night):
+            return None
+        return GradedNight(document).counted if document else []
 
     @router.get("/api/targets", summary="The time of each target over all nights")
     async def targets() -> Season:
         """Return the time by target, filter and grade. Ask again while a night's ``targets`` are null."""
+        nonlocal settling
+        days = frozenset(dict(await reader.query_results(lambda: reader.results.nights(reader.camera.name))))
+        if settling is None or settling.done():
+            settling = hindsight.settle(days, waits=True)
+        async with release_slot():
+            is_settled = await wait_for_settling(settling, PAGE_TIMEOUT_S)
         async with one_at_a_time:
-            return await reader.query_results(read_season)
+            return await reader.query_results(
+                lambda: add_up_season({day: read_night(day, is_settled=is_settled) for day in days}, reader.camera)
+            )
 
     return router

@@ -18,7 +18,7 @@ from rapid.display.live.exposure_state import NO_PIPELINE
 from rapid.display.live.night import LiveNight
 from rapid.display.live.reader import EventReader
 from rapid.display.live.single_flight import SingleFlightCache
-from rapid.display.live.summaries import wait_for_hindsight
+from rapid.display.live.summaries import read_hindsight
 from rapid.display.live.twilight import find_sun_crossings
 from rapid.display.models import (
     ExposureRow,
@@ -30,7 +30,7 @@ from rapid.display.models import (
     VerdictView,
 )
 from rapid.errors import NotFoundError, StoreError
-from rapid.judging.hindsight import Hindsight
+from rapid.judging.hindsight import NO_HINDSIGHT, Hindsight
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.products.naming import night_key
 from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary, QuarantineRecord
@@ -97,12 +97,13 @@ class NightArchive:
     async def night(self, day_obs: int) -> NightView:
         """Return a night, newest exposure first; an unknown one is empty."""
         all_days = sorted(count.day_obs for count in await self.nights())
-        hindsight, live_night = await wait_for_hindsight(self.reader, day_obs), self.reader.night
+        hindsight, live_night = await read_hindsight(self.reader, day_obs), self.reader.night
         is_live = day_obs == live_night.day_obs
         return NightView(
             as_of=self.reader.last_event_id,
             day_obs=day_obs,
             is_live=is_live,
+            is_renewing=day_obs in self.reader.hindsight.renewing,
             previous=max((other_day for other_day in all_days if other_day < day_obs), default=None),
             next=min((other_day for other_day in all_days if other_day > day_obs), default=None),
             twilight=list(find_sun_crossings(day_obs, self.camera.latitude_deg, self.camera.longitude_deg)),
@@ -144,8 +145,9 @@ class NightArchive:
         live_night = self.reader.night
         if day_obs != live_night.day_obs:
             return await self._past_responses.get(day_obs, lambda: self._compress_night(day_obs))
-        hindsight = await wait_for_hindsight(self.reader, day_obs)
-        version = (id(live_night), id(hindsight), self.reader.last_event_id, live_night.available_roles)
+        hindsight = await read_hindsight(self.reader, day_obs)
+        is_renewing = day_obs in self.reader.hindsight.renewing
+        version = (id(live_night), id(hindsight), is_renewing, self.reader.last_event_id, live_night.available_roles)
         return await self._live_responses.get(day_obs, lambda: self._compress_night(day_obs), version=version)
 
     async def _compress_night(self, day_obs: int) -> bytes:
@@ -177,10 +179,10 @@ class NightArchive:
             Raised if the exposure is neither in memory nor in the results store.
         """
         live_night = self.reader.night
-        # The newest exposure has no later ones to be compared with, and must not wait.
-        is_past = exposure_id != live_night.newest
         day_obs = exposure_id_to_day_obs(exposure_id)
-        hindsight = await wait_for_hindsight(self.reader, day_obs) if is_past else live_night.hindsight
+        # An exposure that is still being processed has no hindsight, and must not wait for the store.
+        is_in_progress = exposure_id == live_night.newest and not live_night.exposures[exposure_id].main_batch.summary
+        hindsight = live_night.hindsight if is_in_progress else await read_hindsight(self.reader, day_obs)
         if exposure_id in live_night.exposures:
             view = live_night.view(exposure_id)
             if view.detectors and all(
@@ -225,6 +227,8 @@ class NightArchive:
     async def read_shown_grades(self, day_obs: int, exposure_ids: Iterable[int]) -> dict[int, Judgement | None]:
         """Return the computed grades that the pages show now, without judging anything. Raises `NotFoundError`."""
         hindsight = self.reader.hindsight.get_cached(day_obs)
+        if hindsight is NO_HINDSIGHT:
+            hindsight = await self.reader.query_results(lambda: self.reader.hindsight.read(day_obs))
         grades = {}
         for exposure_id in exposure_ids:
             versions = [summary for summary in await self.versions(exposure_id) if summary.day_obs == day_obs]

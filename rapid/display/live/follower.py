@@ -200,6 +200,7 @@ class EventFollower:
         night = LiveNight(self._reader.detector_names, day_obs=day_obs_shown, camera=self._camera)
         night.now = now
         if night.day_obs is not None:
+            night.change_counts = await self._reader.count_changes(night.day_obs)
             summaries = await self._reader.read_summaries(night.day_obs)
             await asyncio.to_thread(lambda: [night.put_summary(summary) for summary in summaries])
         return night

@@ -92,6 +92,8 @@ class LiveNight:
         """The current time in UTC. An exposure dated later than tomorrow does not start a new night."""
         self.exposures: dict[int, LiveExposure] = {}
         self.hindsight = Hindsight()
+        self.change_counts: dict[tuple[int, str], int] = {}
+        """The change counter that each summary in memory has at least, by exposure and pipeline."""
         """The verdicts that rows show in place of the stored ones."""
         self._unassigned_raw: QuarantineRecord | None = None
         """The newest quarantined file that cannot be assigned to an exposure."""
@@ -249,7 +251,7 @@ class LiveNight:
         batch = live_exposure.batch(summary.pipeline)
         if batch.summary is not None and batch.summary.version == summary.version:
             added_products = summary.products.keys() - batch.summary.products.keys()
-            is_judged_again = summary.verdict != batch.summary.verdict
+            is_judged_again = (summary.verdict, summary.metrics) != (batch.summary.verdict, batch.summary.metrics)
             if not added_products and not is_judged_again and summary.n_afterburned == batch.summary.n_afterburned:
                 return None
             # The version is the same, but later pipelines ("afterburners"), the plots or a new verdict have changed it.

@@ -5,9 +5,9 @@
 
 import asyncio
 import contextlib
-from collections import defaultdict
 from collections.abc import Awaitable, Callable, Sequence
 from datetime import timedelta
+from functools import partial
 from typing import Any, TypeVar
 
 from rapid.alerts.rhythm import AnnouncedVisit
@@ -21,10 +21,11 @@ from rapid.display.live.backend_health import REDIS_BACKEND, RESULTS_BACKEND, Ba
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
 from rapid.display.live.image_age import describe_last_image
 from rapid.display.live.night import LiveNight
+from rapid.display.live.stored_hindsight import StoredHindsight
 from rapid.display.models import BackendHealth, ExposureUpdate, LastImage
 from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
-from rapid.judging.hindsight import Hindsight, HindsightCache
+from rapid.judging.hindsight import Hindsight
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
@@ -71,8 +72,7 @@ class EventReader:
         self.broadcaster = broadcaster
         self.detector_names = {detector.id: detector.name for detector in camera.detectors}
         self.night = LiveNight(self.detector_names, camera=self.camera)
-        self.hindsight = HindsightCache(results, camera.name, run=settings.run, requirements=settings.requirements)
-        self.hindsight_locks: defaultdict[int, asyncio.Lock] = defaultdict(asyncio.Lock)
+        self.hindsight = StoredHindsight(results, products, camera, settings)
         self.last_event_id = EVENT_ID_NOT_LOADED
         """Id of the last event that `night` contains."""
         self.backend_monitor = BackendMonitor(job_queue, results, broadcaster)
@@ -152,10 +152,25 @@ class EventReader:
             lambda: load_compact_exposure_summaries(self.results, self.camera.name, day_obs, run=run)
         )
 
-    def show_hindsight(self, hindsight: Hindsight) -> None:
-        """Show the current night with new verdicts with hindsight, and send the rows whose words change to the browsers."""
-        if changed := self.night.put_hindsight(hindsight):
-            updates = [ExposureUpdate(row=self.night.row(exposure_id), cells=[]) for exposure_id in changed]
+    async def count_changes(self, day_obs: int) -> dict[tuple[int, str], int]:
+        """Return how often each summary of a night has changed, by exposure and pipeline."""
+        return await self.query_results(partial(self.hindsight.store.count_changes, self.hindsight.name_night(day_obs)))
+
+    async def show_hindsight(self, hindsight: Hindsight) -> None:
+        """Show the current night as it was settled, and send the rows that change to the browsers."""
+        night, changed = self.night, set()
+        counts = await self.count_changes(night.day_obs or 0)
+        # A command, or a gather that was killed, revises summaries without an event.
+        for summary in night.summaries:
+            key = summary.exposure, summary.pipeline
+            if counts.get(key) != night.change_counts.get(key):
+                stored = await self.query_results(partial(self.results.same_summary, summary))
+                if stored and stored.day_obs == night.day_obs and night.put_summary(stored) is not None:
+                    changed.add(stored.exposure)
+        night.change_counts = counts
+
+        changed |= night.put_hindsight(hindsight)
+        if updates := [ExposureUpdate(row=night.row(shown), cells=[]) for shown in changed & night.exposures.keys()]:
             self.publish_updates(updates)
 
     def publish_reset(self, reason: str) -> None:

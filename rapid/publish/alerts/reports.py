@@ -87,14 +87,16 @@ class EndedNights:
     def compose(self, day_obs: int, receiver: Receiver) -> ReportMessage:
         """Return the message with a night's report."""
         # These load the science code, which the publish role does not otherwise need.
-        from rapid.judging.hindsight import HindsightCache
+        from rapid.reports.keepers import SettledNights
         from rapid.reports.page import render_report
         from rapid.reports.report import night_report
         from rapid.reports.text import describe_report
         from rapid.reports.thumbnails import make_thumbnails
 
         name = self.camera.name
-        hindsight = HindsightCache(self._results, name, requirements=self._requirements).get(day_obs)
+        unsettled = self._results.due_nights(name)  # The report must go out even if no gather is running.
+        nights = SettledNights(self._results, self.camera, requirements=self._requirements, unsettled=unsettled)
+        hindsight = nights.read_hindsight(day_obs)
         report = night_report(self.camera, self._results, day_obs, hindsight=hindsight, requirements=self._requirements)
         return ReportMessage(
             id=short_digest(f"report {name} {day_obs} {receiver.key}"),

@@ -5,7 +5,7 @@ excluded exposure is still processed and shown, but no bias, dark, flat or gain 
 the history keeps undone exclusions and the user who undid them.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
@@ -23,6 +23,7 @@ from rapid.stores.exclusions.models import (
     ExclusionTarget,
 )
 from rapid.stores.results import schema
+from rapid.stores.results.due_schema import mark_exposures
 from rapid.stores.results.sql import SqlStore, add_row, match_night, match_values, row_to_fields, to_naive_utc
 
 BAD_EXPOSURE_LOCK = 0x62616465
@@ -76,15 +77,30 @@ class SoftDeleteStore(SqlStore):
         """Mark the active rows that meet the conditions as ended; return how many there were."""
         reason = check_reason(reason) if reason.strip() else ""
         end = {"ended_by": by[:MAX_NAME_LENGTH], "ended_at": to_naive_utc(now), "end_reason": reason or None}
-        return self._change(table.update().where(*conditions, table.c.ended_at.is_(None)).values(end))
+        active = (*conditions, table.c.ended_at.is_(None))
+        with self._begin(f"cannot write {table.name}") as connection:
+            for row in connection.execute(sa.select(table).where(*active)).all():
+                self._mark_nights(connection, row._asdict())
+            return connection.execute(table.update().where(*active).values(end)).rowcount
 
     def _add_entry(self, table: sa.Table, camera: str, author: str, now: datetime, **values: Any) -> int:
         """Add a row with its author and time, and return its id."""
-        return self._insert(table, camera=camera, author=author[:MAX_NAME_LENGTH], created_at=now, **values)
+        values |= {"camera": camera, "author": author[:MAX_NAME_LENGTH], "created_at": now}
+        row = {name: to_naive_utc(value) if isinstance(value, datetime) else value for name, value in values.items()}
+        with self._begin(f"cannot write {table.name}") as connection:
+            self._mark_nights(connection, row)
+            return add_row(connection, table, row)
+
+    def _mark_nights(self, connection: sa.Connection, row: Mapping[str, Any]) -> None:
+        """Mark the nights whose grades depend on a row that is added or ended. By default, there are none."""
 
 
 class BadExposureStore(SoftDeleteStore):
     """Exposures excluded from builds, in the results store."""
+
+    def _mark_nights(self, connection: sa.Connection, row: Mapping[str, Any]) -> None:
+        if row["detector"] == ALL_DETECTORS:
+            mark_exposures(connection, row["camera"], [row["exposure"]])
 
     def exclude(
         self,
@@ -165,6 +181,7 @@ class BadExposureStore(SoftDeleteStore):
                 duplicate = next((other for other in existing if _is_duplicate(other, row)), None)
                 if duplicate is None:
                     new_ids.append(add_row(connection, schema.exposure_exclusion, row))
+                    self._mark_nights(connection, row)
                 first_duplicate = first_duplicate or duplicate
             if refuse_duplicates and not new_ids and first_duplicate is not None:
                 raise ExcludedAlreadyError(

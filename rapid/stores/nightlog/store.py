@@ -10,6 +10,7 @@ from payloads.verdict.verdict import Judgement
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.errors import NotFoundError
 from rapid.stores.nightlog.models import Flag, LogEntry, LogError, RetractedAlreadyError, check_text
+from rapid.stores.results.due_schema import DueWork, mark_exposures, mark_night
 from rapid.stores.results.log_schema import night_log
 from rapid.stores.results.sql import SqlStore, add_row, match_values, row_to_fields, to_naive_utc
 
@@ -68,6 +69,7 @@ class NightLog(SqlStore):
                     connection, camera, replaces, by=author, now=now, replacement_for=exposure_id, is_replaced=True
                 )
             entry_id = add_row(connection, night_log, row)
+            _mark_nights(connection, camera, [entry_id])
         return self.get(camera, entry_id)
 
     def retract(self, camera: str, entry_id: int, *, by: str, now: datetime) -> LogEntry:
@@ -107,11 +109,16 @@ class NightLog(SqlStore):
             for exposure_id, judged in computed.items()
         ]
         with self._begin("cannot write to the night log") as connection:
-            return [add_row(connection, night_log, common | row) for row in rows]
+            entry_ids = [add_row(connection, night_log, common | row) for row in rows]
+            _mark_nights(connection, camera, entry_ids)
+        return entry_ids
 
     def retract_all(self, camera: str, entry_ids: Iterable[int], *, by: str, now: datetime) -> int:
         """Retract those of some entries that are still in force, and return their number."""
-        return self._change(_make_retraction(camera, entry_ids, by=by, now=now))
+        entry_ids = list(entry_ids)
+        with self._begin("cannot write to the night log") as connection:
+            _mark_nights(connection, camera, entry_ids)
+            return connection.execute(_make_retraction(camera, entry_ids, by=by, now=now)).rowcount
 
     def get(self, camera: str, entry_id: int) -> LogEntry:
         """Return one entry; raises `NotFoundError`."""
@@ -175,6 +182,15 @@ class NightLog(SqlStore):
             raise RetractedAlreadyError(f"{row.retracted_by} has already retracted or replaced this entry")
         if is_replaced and row.exposure != replacement_for:
             raise LogError("replaces", f"entry {entry_id} belongs to another exposure")
+        _mark_nights(connection, camera, [entry_id])
+
+
+def _mark_nights(connection: sa.Connection, camera: str, entry_ids: list[int]) -> None:
+    """Mark the nights in which some entries are written or retracted, unless these are only comments."""
+    rows = connection.execute(sa.select(night_log).where(_COLUMNS.camera == camera, _COLUMNS.id.in_(entry_ids))).all()
+    mark_exposures(connection, camera, {row.exposure for row in rows if row.flag})
+    for day_obs in {row.day_obs for row in rows if row.verdict}:
+        mark_night(connection, camera, day_obs, DueWork.BASELINES)
 
 
 def _make_retraction(camera: str, entry_ids: Iterable[int], *, by: str, now: datetime) -> sa.Update:

@@ -122,11 +122,6 @@ def sanitise_key_part(text: str) -> str:
     return _UNSAFE_CHARACTERS.sub("-", text) or "none"
 
 
-def make_grades_key(camera: str, run: str, day_obs: int) -> str:
-    """Return the key of a night's cached grades. It is outside the night's folder, which the cleanup keeps account of."""
-    return f"{camera}/grades/{sanitise_key_part(run)}/{day_obs}.cache"
-
-
 def exposure_prefix(camera: str, exposure: int, day_obs: int, seq_num: int) -> str:
     """Return the folder of an exposure's products.
 

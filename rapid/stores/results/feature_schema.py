@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 import sqlalchemy as sa
 from sqlalchemy import JSON, BigInteger, Column, Float, Index, Integer, String, Table
 
+from rapid.definitions.exposure.target_names import normalise_target
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.nights import without_index
 from rapid.stores.results.schema import metadata
@@ -44,6 +45,7 @@ exposure_features = Table(
     Column("configuration", String(160), nullable=False),
     Column("ra_deg", Float),
     Column("dec_deg", Float),
+    Column("target", String(160)),
     Column("n_stars", Integer, nullable=False),
     Column("system", BigInteger),  # the photometric reference: the star catalogue, or a reference exposure's id
     Column("dimming_mag", Float),
@@ -51,6 +53,7 @@ exposure_features = Table(
     Column("document", JSON, nullable=False),
     Index("ix_exposure_features_night", *SERIES_KEY_COLUMNS, "day_obs", "exposure"),
     Index("ix_exposure_features_pointing", "camera", "configuration", "dec_deg"),
+    Index("ix_exposure_features_target", *SERIES_KEY_COLUMNS, "configuration", "target", "n_stars", "exposure"),
     Index("ix_exposure_features_system", "camera", "system", "dimming_mag"),
 )
 
@@ -85,6 +88,11 @@ def configuration_key(configuration: tuple[str, str]) -> str:
     return "|".join(configuration)[:160]
 
 
+def target_key(target: str | None) -> str:
+    """Return the name of a target as it is stored in the column ``target``."""
+    return normalise_target(target)[:160]
+
+
 def make_features_row(series: SeriesKey, features: "Features") -> dict[str, Any]:
     """Return the row of ``exposure_features``."""
     photometry = features.photometry
@@ -94,6 +102,7 @@ def make_features_row(series: SeriesKey, features: "Features") -> dict[str, Any]
         "exposure": features.exposure_id,
         "ra_deg": features.setup.ra_deg,
         "dec_deg": features.setup.dec_deg,
+        "target": target_key(features.setup.target),
         "n_stars": features.sources.n_star_like if features.sources else 0,
         "system": None if photometry is None else photometry.system,
         "dimming_mag": None if photometry is None else photometry.dimming_mag.value,

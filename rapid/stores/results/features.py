@@ -27,7 +27,6 @@ from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.stores.results.deepest_exposures import DeepestExposures
 from rapid.stores.results.feature_listing import FeatureListing, NightListing
 from rapid.stores.results.feature_schema import (
-    CLOCK_EPOCH,
     HAS_ARRIVED_EARLIER,
     SERIES_KEY_COLUMNS,
     SeriesKey,
@@ -38,7 +37,7 @@ from rapid.stores.results.feature_schema import (
     make_features_row,
     night_baselines,
 )
-from rapid.stores.results.models import IMPORTED_PIPELINE, ExposureSummary
+from rapid.stores.results.models import IMPORTED_PIPELINE, ExposureSummary, GatherReason
 from rapid.stores.results.nights import without_index
 from rapid.stores.results.observer_input import ObserverInput, read_observer_input
 from rapid.stores.results.sql import SqlStore, cast_to_text, upsert
@@ -74,11 +73,11 @@ _CLEAREST = (
         in_series(exposure_features),
         _FEATURES.system == sa.bindparam("system"),
         without_index(_FEATURES.exposure) != sa.bindparam("exposure"),
-        sa.or_(HAS_ARRIVED_EARLIER, without_index(_FEATURES.day_obs) <= sa.bindparam("last_whole_night")),
     )
     .order_by(_FEATURES.dimming_mag, _FEATURES.exposure)
     .limit(sa.bindparam("limit"))
 )
+_CLEAREST_SO_FAR = _CLEAREST.where(HAS_ARRIVED_EARLIER)
 
 
 def _select_baselines(is_earlier: sa.ColumnElement[bool]) -> sa.CompoundSelect[Any]:
@@ -124,6 +123,23 @@ def _parse_baselines(document: str, dark_skies: DarkSkies) -> NightBaselines:
     return baselines_with_dark_sky(NightBaselines.model_validate_json(document), dict(dark_skies))
 
 
+def make_selector(series: SeriesKey, day_obs: int, exposure: int = 0) -> ExposureSummary:
+    """Return an empty summary, with the fields by which `FeatureStore` selects."""
+    return ExposureSummary(
+        **series._asdict(),
+        exposure=exposure,
+        day_obs=day_obs,
+        seq_num=0,
+        image_type="science",
+        version=1,
+        reason=GatherReason.COMPLETE,
+        n_finished=0,
+        n_expected=0,
+        is_complete=True,
+        detectors={},
+    )
+
+
 class FeatureStore(SqlStore):
     """The stored features. Methods take a ``summary``, whose camera, run and pipeline select the series of exposures.
 
@@ -144,6 +160,7 @@ class FeatureStore(SqlStore):
         self._listings: dict[tuple[SeriesKey, int], NightListing] = {}
         self._records: dict[SeriesKey, dict[int, Features]] = {}
         self._baselines: dict[tuple[object, ...], list[NightBaselines]] = {}
+        self._clearest: dict[tuple[SeriesKey, int], list[int]] = {}
         self._renewed: list[NightBaselines] = []
 
     def observer_input(self, camera: str) -> ObserverInput:
@@ -163,12 +180,13 @@ class FeatureStore(SqlStore):
         self._listings[series, summary.day_obs] = listing
         self._records.setdefault(series, {})[summary.exposure] = features
 
-    def put(self, summary: ExposureSummary, features: Features) -> None:
+    def put(self, summary: ExposureSummary, features: Features, *, with_baselines: bool = True) -> None:
         """Store the features of an exposure and its night's baselines, unless a later summary has already done so."""
         self.hold(summary, features)
         series, listing = SeriesKey.of(summary), self._list_night(summary)
-        nights = [*self._renewed, self.learn(summary, features.setup.configuration)]
+        nights = [*self._renewed, self.learn(summary, features.setup.configuration)] if with_baselines else []
         self._listings, self._records, self._baselines, self._renewed = {}, {}, {}, []
+        self._clearest = {}
 
         key = series._asdict() | {"exposure": summary.exposure}
         row = make_features_row(series, features) | key | {"day_obs": summary.day_obs}
@@ -183,6 +201,31 @@ class FeatureStore(SqlStore):
         FeatureListing(self.engine).keep(series, summary.day_obs, listing)
         DeepestExposures(self.engine).notice(series, summary.exposure)
 
+    def put_baselines(self, summary: ExposureSummary) -> None:
+        """Learn and store the baselines of a summary's night in all its configurations."""
+        samples = {name: exposure for exposure, (_, name) in self._list_night(summary).entries.items()}
+        nights = [
+            self.learn(summary, record.setup.configuration) for record in self._read_ids(summary, samples.values())
+        ]
+        rows = [make_baselines_row(SeriesKey.of(summary), night) for night in nights]
+        self._upsert(night_baselines, rows, (*SERIES_KEY_COLUMNS, "day_obs", "configuration"))
+
+    def list_systems(self, camera: str, day_obs: int, *, run: str) -> set[tuple[str, int | None]]:
+        """Return the pipelines that have features in a night, with each of their photometric systems."""
+        pipelines = sa.select(_NIGHTS.pipeline).filter_by(camera=camera, run=run, day_obs=day_obs)
+        query = sa.select(_FEATURES.pipeline, _FEATURES.system).filter_by(camera=camera, run=run, day_obs=day_obs)
+        # With the pipelines, the query can use the index of nights.
+        return set(map(tuple, self._fetch(query.where(_FEATURES.pipeline.in_(pipelines)).distinct())))
+
+    def list_exposures(self, summary: ExposureSummary) -> list[int]:
+        """Return the exposures of a summary's night that have features, oldest first."""
+        return [position % IDS_PER_EPOCH for position in self._list_night(summary).positions]
+
+    def read_version(self, summary: ExposureSummary) -> int | None:
+        """Return the version of the summary from which an exposure's features are; None for an old record."""
+        rows = self._fetch(_VERSION, SeriesKey.of(summary)._asdict() | {"exposure": summary.exposure})
+        return rows[0].summary_version if rows else None
+
     def night(self, camera: str, day_obs: int, *, run: str = "prompt", pipeline: str | None = None) -> list[Features]:
         """Return the features of all exposures of a night, oldest first; by default of all pipelines."""
         query = _DOCUMENTS.where(_FEATURES.camera == camera, _FEATURES.run == run, _FEATURES.day_obs == day_obs)
@@ -191,48 +234,65 @@ class FeatureStore(SqlStore):
 
     def tonight(self, summary: ExposureSummary, *, with_hindsight: bool = False) -> list[Features]:
         """Return a sample of the night's earlier exposures, and ``with_hindsight`` of the later ones, oldest first."""
-        left_out = (summary.exposure, *self._list_ignored(summary.camera, summary.day_obs))
-        others = self._list_night(summary).list_positions(without=left_out)
+        return self._sample(summary, self._list_ignored(summary.camera, summary.day_obs), with_hindsight=with_hindsight)
+
+    def references_tonight(self, summary: ExposureSummary) -> list[Features]:
+        """Return a sample of the night's earlier exposures to whose stars an exposure may be tied, oldest first."""
+        return self._sample(summary, self._list_unfit(summary), with_hindsight=False)
+
+    def _list_unfit(self, summary: ExposureSummary) -> frozenset[int]:
+        """Return the exposures that are no references for one. If it is among them, it keeps all that it had."""
+        unfit = self.observer_input(summary.camera).unfit
+        return frozenset() if summary.exposure in unfit else unfit
+
+    def _sample(self, summary: ExposureSummary, left_out: Iterable[int], *, with_hindsight: bool) -> list[Features]:
+        others = self._list_night(summary).list_positions(without=(summary.exposure, *left_out))
         n_earlier = bisect_left(others, self.find_clock_epoch(summary) * IDS_PER_EPOCH + summary.exposure)
         sample = sample_night(len(others) if with_hindsight else n_earlier, n_earlier)
         return self._read_ids(summary, [others[index] % IDS_PER_EPOCH for index in sample])
-
-    def list_later_exposures(self, summary: ExposureSummary, *, limit: int) -> list[int]:
-        """Return the ids of the next exposures that have stored features, in this night or in later ones."""
-        later = sa.select(_FEATURES.exposure).where(in_series(exposure_features), _FEATURES.exposure > summary.exposure)
-        if epoch := self.find_clock_epoch(summary):
-            later = later.where(epoch <= CLOCK_EPOCH)
-        rows = self._fetch(later.order_by(_FEATURES.exposure).limit(limit), SeriesKey.of(summary)._asdict())
-        return [row.exposure for row in rows]
 
     def get(self, summary: ExposureSummary) -> Features | None:
         """Return the features of the summary's own exposure; None if there are none."""
         return next(iter(self._read_ids(summary, [summary.exposure])), None)
 
     def history(self, summary: ExposureSummary, features: Features, *, with_hindsight: bool = False) -> ExposureHistory:
-        """Return the history of an exposure; ``with_hindsight`` it includes the rest of the night."""
-        observer_input, photometry, same_field = self.observer_input(summary.camera), features.photometry, []
+        """Return the history of an exposure; ``with_hindsight`` also the later exposures of its night and field."""
+        photometry, same_field = features.photometry, []
         if photometry is not None and photometry.system != CATALOGUE_SYSTEM:
-            parameters = SeriesKey.of(summary)._asdict() | {
-                "system": photometry.system,
-                "exposure": summary.exposure,
-                "epoch": features.clock_epoch,
-                "last_whole_night": summary.day_obs if with_hindsight else 0,
-            }
-            same_field = self._list_first_kept(_CLEAREST, parameters, MAX_SAME_FIELD_EXPOSURES)
-        # An observer's grade declares the defocus of a target for all later nights too.
-        accepted = sorted(observer_input.accepted)[-MAX_ACCEPTED:] if is_out_of_focus(features) else []
+            if with_hindsight:
+                clearest = self._list_clearest(summary, photometry.system)
+                same_field = [other for other in clearest if other != summary.exposure][:MAX_SAME_FIELD_EXPOSURES]
+            else:
+                own = {"system": photometry.system, "exposure": summary.exposure, "epoch": features.clock_epoch}
+                parameters = SeriesKey.of(summary)._asdict() | own
+                same_field = self._list_first_kept(_CLEAREST_SO_FAR, parameters, MAX_SAME_FIELD_EXPOSURES)
         return ExposureHistory(
             tonight=self.tonight(summary, with_hindsight=with_hindsight),
-            nights=self._read_baselines(summary, features),
+            nights=self.earlier_baselines(summary, features.setup.configuration, features.clock_epoch),
             same_field=self._read_ids(summary, same_field),
-            accepted=self._read_ids(summary, accepted),
+            # An observer's grade declares the defocus of a target for all later nights too.
+            accepted=self.accepted(summary) if is_out_of_focus(features) else [],
         )
 
-    def deepest_of_field(self, summary: ExposureSummary, setup: ExposureSetup, *, limit: int = 8) -> list[Features]:
-        """Return the earlier exposures with the most stars at the same coordinates and in the same filter, of any night."""
-        ignored, epoch = self.observer_input(summary.camera).ignored, self.find_clock_epoch(summary)
-        deepest = DeepestExposures(self.engine).find(summary, setup, epoch=epoch, ignored=ignored, limit=limit)
+    def accepted(self, summary: ExposureSummary) -> list[Features]:
+        """Return the newest exposures that observers have overridden to Good."""
+        return self._read_ids(summary, sorted(self.observer_input(summary.camera).accepted)[-MAX_ACCEPTED:])
+
+    def clearest_of_field(self, summary: ExposureSummary, system: int) -> list[Features]:
+        """Return the exposures of any night with which hindsight compares those of a photometric system."""
+        return self._read_ids(summary, self._list_clearest(summary, system))
+
+    def _list_clearest(self, summary: ExposureSummary, system: int) -> list[int]:
+        series = SeriesKey.of(summary)
+        if (series, system) not in self._clearest:
+            parameters = series._asdict() | {"system": system, "exposure": 0}
+            self._clearest[series, system] = self._list_first_kept(_CLEAREST, parameters, MAX_SAME_FIELD_EXPOSURES + 1)
+        return self._clearest[series, system]
+
+    def deepest_of_field(self, summary: ExposureSummary, setup: ExposureSetup) -> list[Features]:
+        """Return the earlier exposures with the most stars in the same field and filter, of any night."""
+        epoch = self.find_clock_epoch(summary)
+        deepest = DeepestExposures(self.engine).find(summary, setup, epoch=epoch, ignored=self._list_unfit(summary))
         return self._read_ids(summary, deepest)
 
     def learn(self, summary: ExposureSummary, configuration: tuple[str, str]) -> NightBaselines:
@@ -293,16 +353,18 @@ class FeatureStore(SqlStore):
         self._renewed.append(renewed.model_copy(update={"is_imported": night.is_imported}))
         return self._renewed[-1]
 
-    def _read_baselines(self, summary: ExposureSummary, features: Features) -> list[NightBaselines]:
+    def earlier_baselines(
+        self, summary: ExposureSummary, configuration: tuple[str, str], epoch: int
+    ) -> list[NightBaselines]:
         """Return the baselines of many earlier nights in this configuration, and of the last few in others."""
         parameters = SeriesKey.of(summary)._asdict() | {
             "day_obs": summary.day_obs,
-            "configuration": configuration_key(features.setup.configuration),
-            "epoch": features.clock_epoch,
+            "configuration": configuration_key(configuration),
+            "epoch": epoch,
         }
         if (key := tuple(parameters.values())) in self._baselines:
             return self._baselines[key]
-        queries = (_EARLIER_BASELINES, _OVERTAKEN_BASELINES) if features.clock_epoch else (_EARLIER_BASELINES,)
+        queries = (_EARLIER_BASELINES, _OVERTAKEN_BASELINES) if epoch else (_EARLIER_BASELINES,)
         nights, dark_skies = [], self._dark_skies.get(summary.camera, ())
         for day_obs, document in (row for query in queries for row in self._fetch(query, parameters)):
             try:

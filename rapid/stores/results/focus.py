@@ -72,11 +72,13 @@ class FocusStore(SqlStore):
         self._earlier_nights: dict[tuple[int, int, frozenset[int]], NightFocus] = {}
         self.unit = FocuserUnit(camera.headers.focus.unit_name) if camera.headers.focus else FocuserUnit()
 
-    def read_night(self, day_obs: int) -> NightFocus:
+    def read_night(self, day_obs: int, *, last_exposure: int | None = None) -> NightFocus:
         """Return the focus of a night, without the exposures that observers have taken out of the baselines."""
         store = FeatureStore(self.engine)
         ignored = store.observer_input(self._camera.name).ignored
         records = store.night(self._camera.name, day_obs, run=self._run)
+        if ends := [record.position for record in records if record.exposure_id == last_exposure]:
+            records = [record for record in records if record.position <= ends[0]]
         # The newest exposure says where the focuser is, whatever an observer thinks of it.
         records = [record for record in records if record.exposure_id not in ignored or record is records[-1]]
         return NightFocus(read_focus_points([convert_features(record, records[-1].setup.units) for record in records]))

@@ -12,6 +12,7 @@ import sqlalchemy as sa
 from payloads.verdict.baselines import NightBaselines
 from payloads.verdict.features.models import Features
 from rapid.stores.results.changes_schema import increment_counter, night_change
+from rapid.stores.results.due_schema import DueWork, mark_night
 from rapid.stores.results.feature_schema import (
     SeriesKey,
     exposure_features,
@@ -103,6 +104,7 @@ class ImportedStore(SqlStore):
                 return
             marked = [night.model_copy(update={"is_imported": True}) for night in baselines]
             self._write_baselines(connection, self.series._replace(pipeline=pipeline), marked)
+            self._count_change(connection, day_obs)
 
     def remove(self, day_obs: int) -> None:
         """Delete the imported visits of a night, and all that was learned from them."""
@@ -137,3 +139,4 @@ class ImportedStore(SqlStore):
 
     def _count_change(self, connection: sa.Connection, day_obs: int) -> None:
         increment_counter(connection, night_change, {"camera": self.series.camera, "day_obs": day_obs, "run": RUN})
+        mark_night(connection, self.series.camera, day_obs, DueWork.BASELINES)

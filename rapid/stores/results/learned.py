@@ -17,12 +17,12 @@ from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Feature
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.signals import Signals
 from payloads.verdict.signals.usual import N_RECENT_NIGHTS
-from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_seq_num, make_exposure_id
+from rapid.definitions.exposure.ids import N_SEQ_NUMS, make_exposure_id
 from rapid.errors import NotFoundError, RefusedError
-from rapid.stores.results.feature_schema import exposure_features
-from rapid.stores.results.features import FeatureStore
+from rapid.stores.results.feature_schema import SeriesKey, exposure_features
+from rapid.stores.results.features import FeatureStore, make_selector
 from rapid.stores.results.learned_models import Learned, LearnedConfiguration, LearnedField, LearnedNight
-from rapid.stores.results.models import ExposureSummary, GatherReason
+from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.observer_input import Forgetting, ForgettingStore, read_observer_input
 from rapid.stores.results.sql import SqlStore
 
@@ -185,22 +185,7 @@ class LearnedStore(SqlStore):
         return Signals(features.model_copy(update={"exposure_id": key.exposure}), history, load_requirements()), history
 
     def _make_key(self, pipeline: str, exposure: int, day_obs: int = 0) -> ExposureSummary:
-        """Return an empty summary, with the fields by which `FeatureStore` selects."""
-        return ExposureSummary(
-            camera=self._camera,
-            run=self._run,
-            pipeline=pipeline,
-            exposure=exposure,
-            day_obs=day_obs,
-            seq_num=exposure_id_to_seq_num(exposure),
-            image_type="science",
-            version=1,
-            reason=GatherReason.COMPLETE,
-            n_finished=0,
-            n_expected=0,
-            is_complete=True,
-            detectors={},
-        )
+        return make_selector(SeriesKey(self._camera, self._run, pipeline), day_obs, exposure)
 
     def _list_ids(self, *conditions: sa.ColumnElement[bool]) -> list[int]:
         query = sa.select(_COLUMNS.exposure).where(*self._in_run, *conditions)

@@ -14,6 +14,7 @@ from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.results import (
     alert_schema,
     changes_schema,
+    due_schema,
     feature_schema,
     file_schema,
     log_schema,
@@ -33,7 +34,7 @@ roles can share a store during an upgrade, and an upgrade can be rolled back."""
 
 KNOWN_REVISIONS = frozenset(f"{number:04}" for number in range(1, int(NEWEST_REVISION) + 1))
 
-SCHEMAS = (schema, file_schema, alert_schema, changes_schema, feature_schema, log_schema, trend_schema)
+SCHEMAS = (schema, file_schema, alert_schema, changes_schema, due_schema, feature_schema, log_schema, trend_schema)
 """The modules that define tables. Only those that are imported here are sure to be created."""
 
 METADATA = schema.metadata
@@ -53,6 +54,7 @@ ADDITIONS: Mapping[str, Callable[[sa.Connection], None] | None] = {
     "written files": None,
     "limits of observers": None,
     "versions of features": None,
+    "marks and hindsight of nights": due_schema.mark_all_nights,
 }
 """Tables and columns that were added after revision `NEWEST_REVISION`, by a name for each change, oldest first.
 

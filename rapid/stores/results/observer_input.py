@@ -4,7 +4,7 @@ An exposure teaches the baselines nothing if it is excluded, flagged, overridden
 nothing: it lists exposures, with an author and a time, and can be undone.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from functools import cached_property
@@ -23,6 +23,7 @@ from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.exclusions.models import MAX_NAME_LENGTH, EndedAlreadyError
 from rapid.stores.nightlog.models import collect_flags, collect_overrides
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.due_schema import mark_exposures
 from rapid.stores.results.log_schema import night_log
 from rapid.stores.results.schema import exposure_exclusion, forgetting
 from rapid.stores.results.sql import row_to_fields
@@ -38,6 +39,8 @@ class ObserverInput:
     """Exposures that must teach the baselines nothing: wholly excluded, flagged, overridden or forgotten."""
     accepted: frozenset[int] = frozenset()
     """Exposures that an observer has overridden to Good. Like all overridden ones, they are also in `ignored`."""
+    unfit: frozenset[int] = frozenset()
+    """The `ignored` exposures to whose stars no others are tied. A grade alone changes no measurement."""
 
     @cached_property
     def ignored_by_night(self) -> dict[int, tuple[int, ...]]:
@@ -89,12 +92,16 @@ def _collect_observer_input(engine: sa.Engine, camera: str) -> ObserverInput:
     left_out = ForgettingStore(engine).excluded_or_forgotten(camera)
     return ObserverInput(
         ignored=left_out.union(overridden, collect_flags(entries)),
+        unfit=left_out.union(collect_flags(entries)),
         accepted=frozenset(exposure for exposure in overridden if grades[exposure] is Judgement.GOOD),
     )
 
 
 class ForgettingStore(SoftDeleteStore):
     """The forgotten fields and nights, in the results store."""
+
+    def _mark_nights(self, connection: sa.Connection, row: Mapping[str, Any]) -> None:
+        mark_exposures(connection, row["camera"], row["exposures"])
 
     def forget(
         self, camera: str, exposures: Iterable[int], *, subject: str, author: str, now: datetime, reason: str = ""

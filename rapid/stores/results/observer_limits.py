@@ -1,9 +1,10 @@
 """The limits that observers accept on the display. They add to the site's requirements, from one night on."""
 
 import math
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from pathlib import Path
+from typing import Any
 
 import sqlalchemy as sa
 from pydantic import Field
@@ -12,6 +13,7 @@ from payloads.verdict.requirements import LimitedQuantity, Requirement, Requirem
 from rapid.documents import FrozenModel
 from rapid.stores.exclusions.bad_exposures import SoftDeleteStore
 from rapid.stores.exclusions.models import EndedAlreadyError
+from rapid.stores.results.due_schema import mark_nights_from
 from rapid.stores.results.schema import observer_limit
 from rapid.stores.results.sql import row_to_fields
 
@@ -51,6 +53,9 @@ def make_requirement(camera: str, quantity: LimitedQuantity, limit: float, *, so
 
 class ObserverLimitStore(SoftDeleteStore):
     """The observers' limits, in the results store."""
+
+    def _mark_nights(self, connection: sa.Connection, row: Mapping[str, Any]) -> None:
+        mark_nights_from(connection, row["camera"], row["day_obs"])
 
     def accept(
         self, camera: str, day_obs: int, quantity: LimitedQuantity, limit: float, *, author: str, now: datetime

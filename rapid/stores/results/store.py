@@ -5,7 +5,7 @@ This module only converts between documents and rows. Methods block briefly; an 
 make them wait for each other. NaN and infinities are stored as None, because JSON has neither.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from functools import cached_property
 from pathlib import Path
 from typing import Any
@@ -21,6 +21,8 @@ from rapid.stores.results import schema
 from rapid.stores.results.changes_schema import count_change
 from rapid.stores.results.damaged_rows import IDENTITY_COLUMNS, read_summary
 from rapid.stores.results.detector_results import BATCH_COLUMNS, DetectorResultStore, identify_batch
+from rapid.stores.results.due import DueStore
+from rapid.stores.results.due_schema import DueWork, mark_summary
 from rapid.stores.results.engine import open_engine
 from rapid.stores.results.failures import FailureStore
 from rapid.stores.results.models import IMPORTED_PIPELINE, ExposureSummary, Scalar
@@ -107,6 +109,7 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
             if summary.run == "prompt" and summary.verdict is not None:
                 connection.execute(_SUPERSEDE_IMPORT, {"of_camera": summary.camera, "of_exposure": summary.exposure})
             count_change(connection, summary)
+            mark_summary(connection, summary, DueWork.VERDICTS)
 
     def add_to_summary(
         self,
@@ -118,11 +121,20 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
         n_afterburned: int | None = None,
         afterburners: Mapping[str, str] | None = None,
         verdict: Verdict | None = None,
+        removed: Collection[str] = (),
+        due: DueWork = DueWork.FEATURES,
     ) -> ExposureSummary | None:
         """Add later products and numbers to one version of a summary, in one transaction; return the changed summary.
 
         Several processes do so: they add plots, an afterburner's numbers with their provenance, or a new verdict in
         place of the old one. Returns None if there is no such version.
+
+        Parameters
+        ----------
+        removed
+            The names of metrics and products that no longer hold.
+        due
+            The work that new metrics cause in the summary's night.
         """
         is_same_version = match_record(schema.exposure_summary, summary, (*BATCH_COLUMNS, "version"))
         with self._begin("cannot write exposure_summary") as connection:
@@ -144,10 +156,21 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
                     "n_afterburned": stored.n_afterburned if n_afterburned is None else n_afterburned,
                 }
             )
+            for name in removed:
+                changed.metrics.pop(name, None)
+                changed.products.pop(name, None)
             document = record_to_document(changed)
             connection.execute(schema.exposure_summary.update().where(is_same_version).values(document=document))
             count_change(connection, changed)
+            if changed.metrics != stored.metrics:
+                mark_summary(connection, changed, due)
+            elif changed.verdict != stored.verdict or changed.products.get("mosaic") != stored.products.get("mosaic"):
+                mark_summary(connection, changed, DueWork.HINDSIGHT)
         return changed
+
+    def due_nights(self, camera: str) -> list[int]:
+        """Return the nights, of any run, whose fits, verdicts or hindsight have yet to be renewed; oldest first."""
+        return sorted({due.stage.night.day_obs for due in DueStore(self.engine).list_due(camera)})
 
     def summaries(
         self,

@@ -2,7 +2,7 @@
 
 The calibration exposures are processed first, so that every sky exposure gets the calibs that `rapid up` would
 eventually apply to it. Jobs run in parallel. Summaries are made one at a time and in time order, because a verdict
-depends on the exposures before it. When a night is complete, its exposures are judged again with hindsight.
+depends on the exposures before it. At the end, all exposures are judged again with hindsight.
 """
 
 import asyncio
@@ -154,7 +154,7 @@ async def judge_exposures(
                 )
         finally:
             await pool.close()
-            hindsight.finish_night()
+            hindsight.finish()
 
 
 class _CameraProcessor:
@@ -340,28 +340,29 @@ class CalibNotes:
 
 
 class HindsightReporter:
-    """Passes on the verdicts of calibration exposures at once, and those of the sky when their night is complete."""
+    """Passes on the verdicts of calibration exposures at once, and those of the sky at the end.
+
+    The last night may have the clearest exposures of a field, so no earlier one is final before it.
+    """
 
     def __init__(
         self, results: ResultsStore, report: Callable[[JudgedExposure], None], *, requirements: Path | None
     ) -> None:
         self._results, self._report, self._requirements = results, report, requirements
-        self._night: list[JudgedExposure] = []
+        self._held: list[JudgedExposure] = []
 
     def add(self, exposure: JudgedExposure) -> None:
         """Add an exposure. Those of the sky must come in time order."""
-        if self._night and self._night[0].summary.day_obs != exposure.summary.day_obs:
-            self.finish_night()
-        if exposure.summary.is_sky or self._night:
-            self._night.append(exposure)
+        if exposure.summary.is_sky or self._held:
+            self._held.append(exposure)
         else:
             self._report(exposure)
 
-    def finish_night(self) -> None:
+    def finish(self) -> None:
         """Report the exposures that are held back."""
-        night, self._night = self._night, []
-        summaries = (exposure.summary for exposure in night)
+        held, self._held = self._held, []
+        summaries = (exposure.summary for exposure in held)
         verdicts = judge_with_hindsight(summaries, self._results, requirements=self._requirements)
-        for exposure, (summary, new_verdict) in zip(night, verdicts, strict=True):
+        for exposure, (summary, new_verdict) in zip(held, verdicts, strict=True):
             verdict = new_verdict or exposure.verdict
             self._report(replace(exposure, summary=summary.model_copy(update={"verdict": verdict}), verdict=verdict))

@@ -14,14 +14,13 @@ from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind
 from rapid.cli import app
 from rapid.judging.verdicts import judge_summary
-from rapid.reports.keepers import GradedNights
 from rapid.stores.nightlog.models import collect_overrides
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.observer_limits import ObserverLimitStore
 from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS
 from tests.support.features import make_features
-from tests.support.waiting import TIMEOUT_S, wait_until
+from tests.support.waiting import TIMEOUT_S
 
 FIRST, TOKEN = DAY_OBS * 100_000, "a-long-enough-token"
 FWHMS = (1.0, 1.02, 1.04, 1.01, 1.03, 1.05, 1.0, 1.02, 1.2, 1.22, 1.24, 1.26)
@@ -141,7 +140,7 @@ def test_the_page_shows_unsaved_grades_and_asks_before_it_is_left(open_page, sta
 
 @pytest.mark.browser
 def test_now_gets_new_hindsight_without_asking(open_page, stage, serve, monkeypatch):
-    monkeypatch.setattr("rapid.display.live.summaries.RENEW_S", 0.05)
+    monkeypatch.setattr("rapid.display.live.summaries.POLL_S", 0.05)
     page = open_page(serve(stage.settings))
     expect(page.locator("#last-hour")).to_contain_text("12 Good")
     accept_limit(stage)
@@ -242,11 +241,3 @@ def test_the_plain_status_has_the_grades_of_the_pages(stage, url):
     assert re.search("Graded Usable by .+: a rare field\nComputed verdict: Bad", shown)
     assert len(re.findall(r"FWHM \d", shown)) == 1
     assert httpx.get(f"{url}/api/nights/{DAY_OBS}/last-hour", timeout=TIMEOUT_S).json()["text"] in shown
-
-
-def test_an_idle_display_grades_the_nights_before_anybody_asks(stage, serve, monkeypatch):
-    monkeypatch.setattr("rapid.display.live.idle_grading.IDLE_S", 0.05)
-    serve(stage.settings)
-    nights = GradedNights(stage.results, stage.products, stage.camera)
-    wait_until(lambda: nights.read([DAY_OBS])[DAY_OBS])
-    assert len(nights.read([DAY_OBS])[DAY_OBS].counted) == len(FWHMS)

@@ -68,8 +68,8 @@ def test_the_kept_search_finds_the_deepest_exposures_of_a_drifting_field(results
             for record in records
             if record.exposure_id < features.exposure_id and features.setup.has_same_pointing(record.setup)
         ]
-        deepest = sorted(earlier, key=lambda record: (record.sources.n_star_like, record.exposure_id))[-3:]
-        found = FeatureStore(results.engine).deepest_of_field(make_summary(index + 1), features.setup, limit=3)
+        deepest = sorted(earlier, key=lambda record: (record.sources.n_star_like, record.exposure_id))[-8:]
+        found = FeatureStore(results.engine).deepest_of_field(make_summary(index + 1), features.setup)
         assert {record.exposure_id for record in found} == {record.exposure_id for record in deepest}
         store_features(results, "LSSTCam", [features])
         records.append(features)

@@ -1,6 +1,5 @@
 """The history that verdicts need is stored, bounded, and independent of the order in which exposures arrive."""
 
-import asyncio
 import json
 from datetime import UTC, datetime
 
@@ -11,15 +10,13 @@ from typer.testing import CliRunner
 from payloads.verdict.baselines import summarise_night
 from payloads.verdict.judge import judge_features
 from rapid.cli import app
-from rapid.gather.late_exposures import LaterVerdictUpdater, recompute_following_verdicts
 from rapid.judging.verdicts import judge_stored_night, judge_summary
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
-from rapid.stores.products.store import open_products
 from rapid.stores.results import features as stored
 from rapid.stores.results.store import open_results
 from tests.support.features import make_features
 from tests.support.records import make_summary
-from tests.support.waiting import TIMEOUT_S
+from tests.support.settling import settle
 from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 
 
@@ -73,23 +70,6 @@ def test_a_damaged_record_is_left_out(results):
     assert [record.exposure_id % 100_000 for record in store.tonight(summary)] == [2]
 
 
-@pytest.mark.parametrize("is_stopping", [False, True])
-async def test_verdicts_are_renewed_when_the_clear_exposure_is_summarised_last(results, tmp_path, is_stopping):
-    announced = asyncio.Queue()
-    later = LaterVerdictUpdater(results, open_products(str(tmp_path / "products")), announced.put)
-    for summary, result in (
-        make_summary_and_result(3, loss_mag=1.0),
-        make_summary_and_result(2, loss_mag=1.0),
-        make_summary_and_result(1),
-    ):
-        add_result_and_judge(results, summary, result)
-        later.record_summary(summary)
-    task = asyncio.create_task(later.finish() if is_stopping else later.run())
-    changed = [await asyncio.wait_for(announced.get(), TIMEOUT_S) for _ in range(2)]
-    task.cancel()
-    assert [(summary.seq_num, summary.verdict.main_cause) for summary in changed] == [(2, "clouds"), (3, "clouds")]
-
-
 def test_a_night_is_judged_again_with_other_limits_and_nothing_is_stored(results, tmp_path):
     for exposure in (make_summary_and_result(1), make_summary_and_result(2, loss_mag=0.2)):
         add_result_and_judge(results, *exposure)
@@ -125,7 +105,7 @@ def test_with_hindsight_the_order_of_processing_does_not_matter(tmp_path, seed):
         for index in order:
             summary, result = make_summary_and_result(int(index) + 1, loss_mag=losses_mag[index])
             add_result_and_judge(results, summary, result)
-            list(recompute_following_verdicts(summary, results, open_products(str(tmp_path / "products"))))
+            settle(results)
         night = list(judge_stored_night(results, "LATISS", summary.day_obs))
         results.close()
         texts.append([verdict.text for _, verdict in night])

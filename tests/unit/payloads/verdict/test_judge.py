@@ -6,12 +6,13 @@ from payloads.verdict.judge import judge
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
-from rapid.gather.verdict import add_verdict, update_verdicts_of_exposure
-from rapid.judging.verdicts import judge_again, judge_summary
+from rapid.gather.verdict import add_verdict
+from rapid.judging.verdicts import judge_summary
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result, make_summary
+from tests.support.settling import settle
 
 SCIENCE = sorted(load_camera("LSSTCam").science_ids)[::8]
 SHAPE = {
@@ -85,11 +86,10 @@ def test_wavefronts_that_come_later_name_the_side_of_focus(results, tmp_path):
     add_verdict(beside, results, ())
     assert beside.verdict is None
     results.put_summary(beside)
-    (judged,) = update_verdicts_of_exposure(beside, results, open_products(str(tmp_path / "products")))
+    settle(results, open_products(str(tmp_path / "products")), camera=summary.camera)
+    judged = results.same_summary(summary)
     assert judged.verdict.advice.startswith("Move the camera hexapod by −")
     assert all(evidence_item.error != 0.0 for cause in judged.verdict.causes for evidence_item in cause.evidence)
-    assert results.latest_summary(summary.camera, summary.exposure, pipeline="quicklook").verdict == judged.verdict
-    assert judge_again(judged, results) is None
 
 
 def test_what_nobody_foresaw_leaves_the_verdict_open(results, monkeypatch):

@@ -8,13 +8,13 @@ from payloads.verdict.features.rotated_field import align_rotated
 from payloads.verdict.judge import judge
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
-from rapid.gather.late_exposures import recompute_following_verdicts
-from rapid.gather.sweep import add_focus_sweep, refit_sweep
+from rapid.gather.sweep import add_focus_sweep
 from rapid.judging.verdicts import judge_summary
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result, make_summary
+from tests.support.settling import settle
 
 CAMERA = load_camera("LATISS")
 N_STARS = 60
@@ -164,8 +164,7 @@ def summarise_newest_first(exposures, results, products):
         add_focus_sweep(summary, results, products)
         summary.verdict = judge_summary(summary, results)
         results.put_summary(summary)
-        refit_sweep(summary, results, products)
-        list(recompute_following_verdicts(summary, results, products))
+        settle(results, products)
     return [results.same_summary(summary) for summary, _ in exposures]
 
 
@@ -185,7 +184,7 @@ def test_the_last_exposure_of_a_sweep_gets_the_result_even_if_it_finishes_first(
         summary.image_type = "focus"
         summary.metrics["psf_fwhm_arcsec_median"] = float(np.hypot(1.0, summary.seq_num - 3))
     last = summarise_newest_first(night, results, open_products(str(tmp_path / "products")))[-1].metrics
-    assert (last["n_sweep_points"], last["best_focus_mm"], last["focus_note"]) == (5, pytest.approx(0.3), None)
+    assert (last["n_sweep_points"], last["best_focus_mm"], last.get("focus_note")) == (5, pytest.approx(0.3), None)
 
 
 def test_areas_are_kept_outside_the_document(results):

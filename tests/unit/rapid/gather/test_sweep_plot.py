@@ -11,7 +11,7 @@ from rapid.display.api.focus.assemble import _best_focus_mm
 from rapid.errors import NotFoundError
 from rapid.gather.plot_messages import PlotTask
 from rapid.gather.plot_process import PlotMaker
-from rapid.gather.sweep import SWEEP_POINTS_PRODUCT, SweepPoints, add_focus_sweep, refit_sweep
+from rapid.gather.sweep import SWEEP_POINTS_PRODUCT, SweepPoints, add_focus_sweep
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import open_results
 from tests.support.records import make_summary
@@ -108,21 +108,6 @@ def test_a_fit_of_three_points_explains_its_uncertainty(stores):
     assert summary.metrics["best_focus_mm"] == pytest.approx(BEST_MM, abs=1e-6)
     assert summary.metrics["best_focus_error_mm"] > 0.001
     assert "is assumed" in summary.metrics["focus_note"]
-
-
-def test_a_sweep_without_a_group_that_is_processed_newest_first_has_its_fit_at_the_last_exposure(stores):
-    results, products = stores
-    for seq_num in (5, 4, 3, 2, 1):
-        summary = make_sweep_summary(seq_num)
-        del summary.info["group_id"]
-        add_focus_sweep(summary, results, products)
-        results.put_summary(summary)
-        changed = refit_sweep(summary, results, products)
-    last = results.latest_summary("LSSTCam", make_sweep_summary(5).exposure)
-    assert changed == [last]
-    assert last.metrics["n_sweep_points"] == 5
-    assert SWEEP_POINTS_PRODUCT in last.products
-    assert (last.metrics["best_focus_mm"], last.metrics["focus_note"]) == (pytest.approx(BEST_MM), None)
 
 
 def test_a_plot_with_missing_points_raises_an_error_that_names_them(stores):

@@ -10,11 +10,11 @@ from rapid.definitions.camera.headers import FocusKey, HeaderKeys
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.translate import translate
 from rapid.display.api.focus.assemble import make_focus_night
-from rapid.gather.late_exposures import recompute_following_verdicts
 from rapid.gather.verdict import add_verdict
 from rapid.stores.products.store import open_products
 from rapid.stores.results.focus import FocusStore
 from rapid.stores.results.store import open_results
+from tests.support.settling import settle
 from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 
 POSITIONS_MM = (1.0, 1.1, 1.2, 1.3, 1.4)
@@ -31,12 +31,12 @@ def test_all_exposures_of_a_sweep_are_known_as_such_in_the_end(tmp_path, order):
             results.put_result(result)
             add_verdict(summary, results, [result])
             results.put_summary(summary)
-            list(recompute_following_verdicts(summary, results, products))
+            settle(results, products)
         summaries = [results.same_summary(summary) for summary, _ in night]
         sweeps = FocusStore(results, load_camera(summary.camera)).read_night(summary.day_obs).sweeps
     assert all(AlertExposure.from_summary(summary).is_defocused for summary in summaries)
     assert summaries[-1].verdict.advice == "Set the focuser to 1.200 mm."
-    assert order < 0 or summaries[-1].metrics["best_focus_mm"] == pytest.approx(1.2)
+    assert summaries[-1].metrics["best_focus_mm"] == pytest.approx(1.2)
     (shown,) = make_focus_night(summary.day_obs, summaries, sweeps).sweeps
     assert (shown.best_focus_mm, len(shown.points)) == (pytest.approx(1.2), 5)
 

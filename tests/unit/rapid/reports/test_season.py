@@ -1,24 +1,20 @@
-"""One target over several nights: its total time, its keepers with their weights, and the cache of the grades."""
+"""One target over several nights: its total time, and its keepers with their weights."""
 
 import csv
 import io
 import json
-from pathlib import Path
 
 import pytest
 from typer.testing import CliRunner
 
 from payloads.night.season import weigh_exposures
 from rapid.cli import app
-from rapid.definitions.camera.store import load_camera
 from rapid.errors import NotFoundError
 from rapid.judging.verdicts import judge_summary
-from rapid.reports.keepers import GradedNights, graded_exposures
-from rapid.stores.nightlog.store import NightLog
-from rapid.stores.products.store import open_products
+from rapid.reports.keepers import graded_exposures
 from rapid.stores.results.store import open_results
 from tests.unit.payloads.verdict.test_reference import make_summary_and_result
-from tests.unit.rapid.stores.nightlog.test_hindsight import BAD, CAMERA, GOOD, NOW, run_night
+from tests.unit.rapid.stores.nightlog.test_hindsight import CAMERA, run_night
 
 DAYS = FIRST, SECOND, THIRD = 20261120, 20261121, 20261122
 
@@ -75,22 +71,3 @@ def test_a_choice_without_exposures_says_what_there_is(results, tmp_path, argume
     command = ["night", "keep", *arguments.split(), "--camera", CAMERA, "--data", str(tmp_path)]
     with pytest.raises(NotFoundError, match=known):
         CliRunner().invoke(app, command, catch_exceptions=False)
-
-
-def test_a_change_outdates_the_cached_grades_of_its_night_and_the_later_ones(results, tmp_path):
-    def list_outdated(requirements: Path | None = None):
-        nights = GradedNights(results, products, load_camera(CAMERA), requirements=requirements)
-        return [day for day, _ in nights.judge([day for day, cached in nights.read(DAYS).items() if cached is None])]
-
-    products = open_products(str(tmp_path / "products"))
-    assert (list_outdated(), list_outdated()) == ([FIRST, SECOND, THIRD], [])
-    expose(results, THIRD, 2, "M92")
-    assert list_outdated() == [THIRD]
-    override = {"exposure_id": SECOND * 100_000 + 1, "verdict": BAD, "judged": GOOD}
-    NightLog(results.engine).write(CAMERA, SECOND, author="Observer", now=NOW, **override)
-    assert list_outdated() == [SECOND, THIRD]
-    first_key = min(products.list())
-    products.put(first_key, products.get(first_key)[:-50])
-    assert list_outdated() == [FIRST]
-    (tmp_path / "limits.yaml").write_text("requirements: [{require: transparency, limit: 0.95, reason: r, source: s}]")
-    assert list_outdated(tmp_path / "limits.yaml") == [FIRST, SECOND, THIRD]

@@ -270,6 +270,7 @@ const stream = new LiveStream({
       if (message.exposure_id === id || message.what === "graded") loadComments();
       if (message.what === "graded" || message.what === "limit") reload(); // Both can change the hindsight.
     },
+    settling: ({ renewed }) => renewed.includes(view.row.day_obs) && reload(),
     sources: (message) => showSources(message.sources),
     reset: gently(async () => {
       loadComments();

@@ -355,8 +355,12 @@ async function loadFlags() {
   limits.reload();
 }
 
-async function load() {
-  const night = await getJSON(`/api/nights/${data.day_obs}`, { timeoutMs: NIGHT_TIMEOUT_MS });
+let isLive = false;
+
+async function load(parameters = "") {
+  const night = await getJSON(`/api/nights/${data.day_obs}${parameters}`, { timeoutMs: NIGHT_TIMEOUT_MS });
+  isLive = night.is_live;
+  $("#renewing").hidden = !night.is_renewing;
   loadError = null;
   rows = new Map();
   learn(night.exposures);
@@ -404,7 +408,7 @@ for (const button of $("#views").children) button.addEventListener("click", () =
   remember();
 });
 showView(query.get("view"));
-$("#csv").addEventListener("click", download);
+$("#csv").addEventListener("click", () => review.sending.then(() => load("?wait=true")).then(download, (error) => setText($("#flags-note"), `No CSV: ${error.message}`)));
 $("#not-good").addEventListener("click", () => {
   if (filters.get("verdict") === NOT_GOOD) filters.delete("verdict");
   else filters.set("verdict", NOT_GOOD);
@@ -456,6 +460,7 @@ stream = new LiveStream({
     exposures: (message) => {
       const ours = message.exposures.map((update) => update.row).filter((row) => row.day_obs === data.day_obs);
       if (ours.length) learn(ours);
+      else if (message.exposures.length) isLive = false; // The next night has begun.
       if (ours.some((row) => row.version)) story();
     },
     sources: (message) => showSources(message.sources),
@@ -465,6 +470,12 @@ stream = new LiveStream({
       if (message.day_obs !== data.day_obs) return;
       reloadFlags.now();
       story();
+    },
+    settling: ({ due, renewed }) => {
+      $("#renewing").hidden = !due.includes(data.day_obs);
+      if (!renewed.includes(data.day_obs)) return;
+      if (isLive) story(); // Its changed rows have been sent.
+      else reload();
     },
     night: (message) => message.day_obs === data.day_obs && movie.look(),
     reset: reload.now,

@@ -6,7 +6,7 @@ import { $, below, setText } from "./dom.js";
 import { clock } from "./format.js";
 import { learnLast } from "../widgets/imageage.js";
 
-const KINDS = ["exposures", "sources", "reset", "heartbeat", "alert", "night", "control", "exclusions", "calibs", "requests", "log", "cluster", "alerts"];
+const KINDS = ["exposures", "sources", "reset", "heartbeat", "alert", "night", "control", "exclusions", "calibs", "requests", "log", "cluster", "alerts", "settling"];
 
 /** The stream that all tabs share, used like an EventSource. */
 class CommonSource extends EventTarget {

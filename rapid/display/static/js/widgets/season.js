@@ -13,6 +13,8 @@ import { pluralize } from "../shared/titles.js";
 
 /** Timeout of a request, which may have to judge a whole night. */
 const TIMEOUT_MS = 120_000;
+/** The pause after a response in which no further night was settled. */
+const PAUSE_MS = 2000;
 /** The row of the focus sweeps, which a night's good time leaves out. */
 const FOCUS_ROW = "Focus exposures";
 const GRADES = /** @type {const} */ (["good_minutes", "usable_minutes", "bad_minutes"]);
@@ -63,7 +65,8 @@ export function showSeasonIn(menu, box, shownNight) {
       for (let nPending = Number.POSITIVE_INFINITY; menu.open && nPending; ) {
         const season = /** @type {Season} */ (await getJSON("/api/targets", { timeoutMs: TIMEOUT_MS }));
         draw(season);
-        nPending = countPending(season) < nPending ? countPending(season) : 0;
+        if (countPending(season) >= nPending) await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
+        nPending = countPending(season);
       }
     } catch (error) {
       const text = `The totals could not be loaded: ${error instanceof Error ? error.message : error}`;

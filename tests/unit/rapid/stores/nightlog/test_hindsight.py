@@ -9,17 +9,15 @@ from typer.testing import CliRunner
 from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
-from rapid.judging import hindsight as hindsight_module
-from rapid.judging.hindsight import HindsightCache
 from rapid.judging.verdicts import judge_summary
-from rapid.reports.keepers import GradedNights, graded_exposures
+from rapid.reports.keepers import SettledNights, graded_exposures
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
-from rapid.stores.products.store import open_products
 from rapid.stores.results.learned import LearnedStore
 from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import open_results
 from rapid.system.running_system import remember_requirements
+from tests.support.settling import settle
 from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 
 CAMERA, DAY_OBS, NOW = "LATISS", 20261120, datetime(2026, 11, 21, 12, tzinfo=UTC)
@@ -40,6 +38,7 @@ def results(tmp_path):
     store = open_results(str(tmp_path / "results.sqlite"))
     for seq_num, loss_mag in enumerate((0.0, 0.2, 0.0), start=1):
         expose(store, seq_num, loss_mag=loss_mag)
+    settle(store)
     yield store
     store.close()
 
@@ -121,46 +120,21 @@ def test_flagging_every_clear_exposure_does_not_make_a_cloudy_one_good(results):
     assert graded_exposures(results, CAMERA, DAY_OBS)[-1].grade is BAD
 
 
-def test_a_page_judges_a_night_again_only_after_a_change_and_not_all_the_time(results, strict_limits, monkeypatch):
-    def judge_in_ten_seconds(*arguments, **options):
-        times_s.append(times_s[-1] + 10.0)
-        judged.append(judge(*arguments, **options))
-        return judged[-1]
-
-    times_s, judged, judge = [0.0], [], hindsight_module.judge_whole_night
-    monkeypatch.setattr(hindsight_module, "judge_whole_night", judge_in_ten_seconds)
-    cache = HindsightCache(results, CAMERA, requirements=strict_limits, clock=lambda: times_s[-1])
-    first = cache.get(DAY_OBS)
-    newest = expose(results, 4, loss_mag=0.2)
-    assert cache.get(DAY_OBS) is first
-    assert first.revise([newest]) == [newest]
-    times_s.append(1000.0)
-    assert cache.get(DAY_OBS).revise([newest])[0].verdict.judgement is BAD
-    times_s.append(1e6)
-    cache.get(DAY_OBS)
-    assert len(judged) == 2
-    NightLog(results.engine).write(
-        CAMERA, DAY_OBS, author="ana", now=NOW, exposure_id=newest.exposure, verdict=BAD, judged=GOOD
-    )
-    cache.get(DAY_OBS)
-    strict_limits.write_text("requirements: []", encoding="utf-8")
-    assert cache.get(DAY_OBS).revise([newest])[0].verdict.judgement is GOOD
-    assert len(judged) == 4
-
-
 def test_a_page_with_invalid_requirements_keeps_the_stored_verdicts_and_says_why(results, tmp_path):
-    hindsight = HindsightCache(results, CAMERA, requirements=tmp_path / "absent.yaml").get(DAY_OBS)
+    hindsight = SettledNights(results, load_camera(CAMERA), requirements=tmp_path / "absent.yaml").read_hindsight(
+        DAY_OBS
+    )
     assert "absent.yaml" in hindsight.problem
     assert hindsight.revise(results.summaries(CAMERA)) == results.summaries(CAMERA)
 
 
-def test_the_cached_grades_follow_a_limit_that_an_observer_accepts_and_removes(results, tmp_path):
-    nights = GradedNights(results, open_products(str(tmp_path / "products")), load_camera(CAMERA))
+def test_the_stored_grades_follow_a_limit_that_an_observer_accepts_and_removes(results):
+    nights = SettledNights(results, load_camera(CAMERA))
     limits = ObserverLimitStore(results.engine)
 
     def read_second_grade():
-        night = nights.read([DAY_OBS])[DAY_OBS] or dict(nights.judge([DAY_OBS]))[DAY_OBS]
-        return night.exposures[1].grade
+        settle(results)
+        return nights.read_grades(DAY_OBS).exposures[1].grade
 
     grades = [read_second_grade()]
     limits.accept(CAMERA, DAY_OBS, LimitedQuantity.TRANSPARENCY, 0.95, author="observer", now=NOW)

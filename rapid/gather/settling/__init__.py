@@ -1,0 +1,1 @@
+"""Settle the nights that are marked as due: renew all results that depend on several exposures."""

@@ -1,0 +1,127 @@
+"""Settle nights in a gather, while it has no summary to make."""
+
+import asyncio
+import contextlib
+import time
+from collections import defaultdict
+from collections.abc import Awaitable, Callable, Collection
+
+import structlog
+
+from rapid.base.runtime.backoff import wait_for_event
+from rapid.base.runtime.outage import Outage
+from rapid.board.dispatch.models import PROMPT
+from rapid.errors import ConfigurationError
+from rapid.gather.settling.settler import Settler
+from rapid.judging.dependencies import hash_settings
+from rapid.stores.results.due import NightKey, Stage
+from rapid.stores.results.models import ExposureSummary
+
+log = structlog.get_logger()
+
+POLL_S = 0.5
+"""Interval at which an idle gather looks for marks, which any process may have set."""
+MAX_YIELD_S = 2.0
+"""Maximum time for which one slice of a pass waits for summaries. A busy gather still gets a ninth of its time for it."""
+REST_RATIO = 5.0
+"""Pause before a stage is repeated, in units of its CPU time, so that one pass serves many arrivals."""
+RETRY_S = 30.0
+"""Pause after a failure."""
+
+
+class BackgroundSettler:
+    """Holds the lease for as long as the gather runs, or waits to take it over.
+
+    Parameters
+    ----------
+    gather_jobs
+        The summaries that are being made. The pass pauses for them.
+    announce
+        Called with each summary that was revised.
+    """
+
+    def __init__(
+        self,
+        settler: Settler,
+        gather_jobs: Collection[asyncio.Task[None]],
+        announce: Callable[[ExposureSummary], Awaitable[None]],
+    ) -> None:
+        self._settler, self._gather_jobs, self._announce = settler, gather_jobs, announce
+        self._settings = ""
+        self._unchecked: list[NightKey] = []
+        self._cpu_s: defaultdict[Stage, float] = defaultdict(float)
+        self._resting_until_s: dict[Stage, float] = {}
+
+    async def run(self, stop: asyncio.Event) -> None:
+        """Settle nights until ``stop`` is set. The next start, or another process, continues the work."""
+        outage = Outage("cannot settle nights", stop=stop)
+        try:
+            while not stop.is_set():
+                try:
+                    async with outage:
+                        await self._take_turn(stop)
+                except Exception:  # The gather must go on, and the work stays due.
+                    log.exception("Nights cannot be settled")
+                    await wait_for_event(stop, RETRY_S)
+        finally:
+            await asyncio.to_thread(self._settler.release)
+
+    async def _take_turn(self, stop: asyncio.Event) -> None:
+        with contextlib.suppress(TimeoutError):
+            async with asyncio.timeout(MAX_YIELD_S):
+                while self._gather_jobs:
+                    await asyncio.wait(self._gather_jobs)
+        has_worked = await asyncio.to_thread(self._work, may_pause=not self._gather_jobs)
+        while self._settler.changed:
+            await self._announce(self._settler.changed[0])
+            del self._settler.changed[0]
+        if not has_worked:
+            await wait_for_event(stop, POLL_S)
+
+    def _work(self, *, may_pause: bool) -> bool:
+        """Do one slice of the most urgent work, and return whether there was any."""
+        if not self._settler.lead():
+            self._settings = ""
+            return False
+        if (stage := self._choose_stage()) is None:
+            return self._check_next_night()
+
+        start_s = time.thread_time()
+        has_succeeded = self._settler.advance(stage, must_pause=lambda: may_pause and bool(self._gather_jobs))
+        self._cpu_s[stage] += time.thread_time() - start_s
+        if stage not in self._settler.begun:
+            rest_s = REST_RATIO * self._cpu_s.pop(stage)
+            self._resting_until_s[stage] = time.monotonic() + (rest_s if has_succeeded else RETRY_S)
+        return True
+
+    def _choose_stage(self) -> Stage | None:
+        """Return the stage to work on: tonight's features, what a reader waits for, tonight's hindsight, the rest."""
+        store, camera = self._settler.store, self._settler.camera.name
+        now_s = time.monotonic()
+        self._resting_until_s = {stage: end_s for stage, end_s in self._resting_until_s.items() if end_s > now_s}
+        due = store.list_due(camera)
+        awaited = {marks.stage for marks in due if marks.is_awaited}
+        if not (ready := awaited | {marks.stage for marks in due}.difference(self._resting_until_s)):
+            return None
+        tonight = max((night for night in store.list_nights(camera) if night.run == PROMPT), default=None)
+
+        def rank(stage: Stage) -> tuple[int, ...]:
+            is_tonight = stage.night == tonight
+            # Features depend on earlier nights, whereas readers want the newest hindsight first.
+            order = stage.night.day_obs if stage.is_hindsight else -stage.night.day_obs
+            return is_tonight and not stage.is_hindsight, stage in awaited, is_tonight, not stage.is_hindsight, order
+
+        return max(ready, key=rank)
+
+    def _check_next_night(self) -> bool:
+        """Check one night for being outdated. All are checked after a start, and when the requirements change."""
+        settler = self._settler
+        with contextlib.suppress(ConfigurationError):  # Verdicts and reports say what is wrong with the file.
+            if (settings := hash_settings(settler.camera, settler.requirements)) != self._settings:
+                self._unchecked = settler.store.list_nights(settler.camera.name)
+                self._settings = settings
+            if self._unchecked:
+                settler.mark_outdated(self._unchecked[-1:])
+                self._unchecked.pop()
+                return True
+        return False

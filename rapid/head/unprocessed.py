@@ -1,0 +1,59 @@
+"""Say which work on a night the results store still lacks, so that nobody takes its grades for final."""
+
+from datetime import UTC, datetime, timedelta
+
+from rapid.base.text.plurals import pluralize
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.refused_calibs import read_refused_calibs
+from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.head.calibs.late_calibs import CHECKED_CALIB_KINDS
+from rapid.head.calibs.planner import BuildPlanner, make_build_key
+from rapid.stores.calibs.chooser import CalibChooser
+from rapid.stores.nightlog.night import load_compact_exposure_summaries
+from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.raw_contents import EnqueuedRawStore
+from rapid.stores.results.store import ResultsStore
+
+
+def describe_unprocessed(results: ResultsStore, camera: Camera, day_obs: int) -> list[str]:
+    """Return a phrase for the exposures, the masters and the reprocessing that a night is still waiting for."""
+    enqueued = EnqueuedRawStore(results.engine).of_night(camera.name, day_obs)
+    if not enqueued:
+        return []
+    summaries = load_compact_exposure_summaries(results, camera.name, day_obs, run="prompt")
+
+    expected = {exposure for exposure, raws in enqueued.items() if raws.pipelines}
+    waiting = expected - {summary.exposure for summary in summaries if not summary.is_in_progress}
+    phrases = [f"{pluralize(len(waiting), 'exposure')} not processed yet"] if waiting else []
+    phrases += [f"master {kind} not built yet" for kind in _list_unbuilt_masters(results, camera, summaries)]
+
+    # The newest exposures are reprocessed first, so the oldest one shows whether that has ended.
+    oldest = next((summary for summary in reversed(summaries) if summary.is_sky and summary.verdict), None)
+    if oldest is not None:
+        phrases += [f"master {kind} not applied to all exposures yet" for kind in _list_late_masters(results, oldest)]
+    return phrases
+
+
+def _list_unbuilt_masters(results: ResultsStore, camera: Camera, summaries: list[ExposureSummary]) -> list[str]:
+    planner = BuildPlanner(results, camera, default_pipeline_registry())
+    built = {(summary.exposure, summary.pipeline) for summary in summaries}
+    tomorrow = datetime.now(UTC) + timedelta(days=1)  # By then, every sequence is over.
+    kinds = set()
+    for sequence in planner.find_sequences(summaries, now=tomorrow):
+        key = make_build_key(sequence)
+        is_missing = sequence.kind in CHECKED_CALIB_KINDS and (key.exposure_id, key.pipeline) not in built
+        if is_missing and sequence.is_complete and planner.plan_build(sequence) is not None:
+            kinds.add(sequence.kind)
+    return sorted(kinds)
+
+
+def _list_late_masters(results: ResultsStore, summary: ExposureSummary) -> list[str]:
+    chooser, kinds = CalibChooser(results), []
+    for result in results.results_of(summary)[:1]:
+        refused = read_refused_calibs(result.metrics)
+        for kind in CHECKED_CALIB_KINDS:
+            record = chooser.choose(summary.camera, result.detector, summary.metadata, kind, refused=refused)
+            is_newer = record and result.finished_at and record.created_at > result.finished_at
+            if is_newer and kind not in result.provenance.calibs:
+                kinds.append(kind)
+    return kinds

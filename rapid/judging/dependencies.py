@@ -1,0 +1,124 @@
+"""Checksums of what a night's hindsight depends on besides its marks: settings, and other nights."""
+
+import hashlib
+import json
+from collections.abc import Iterable
+from pathlib import Path
+
+from payloads.verdict.features.models import CATALOGUE_SYSTEM
+from payloads.verdict.identity_cache import cache_by_identity
+from payloads.verdict.requirements import Requirements, load_requirements
+from payloads.verdict.signals.earlier_nights import list_used_values
+from payloads.verdict.star_shapes import is_out_of_focus
+from rapid import __version__
+from rapid.definitions.camera.models import Camera
+from rapid.stores.nightlog.night import read_observer_grades
+from rapid.stores.results.due import DueStore, NightKey
+from rapid.stores.results.feature_schema import SeriesKey
+from rapid.stores.results.features import FeatureStore, make_selector
+from rapid.stores.results.observer_input import read_observer_input
+from rapid.stores.results.observer_limits import ObserverLimitStore
+from rapid.stores.results.store import ResultsStore
+
+BASELINES, FIELD, ACCEPTED = "baselines", "field", "accepted"
+"""The parts of `ExposureHistory` that come from other nights."""
+
+
+def _hash(*values: object) -> str:
+    return hashlib.blake2b(repr(values).encode(), digest_size=12).hexdigest()
+
+
+@cache_by_identity
+def _hash_camera(camera: Camera) -> str:
+    return _hash(camera.model_dump_json())
+
+
+def hash_settings(camera: Camera, requirements: Path | None) -> str:
+    """Return the checksum of the version, the camera and the site's requirements; raises `ConfigurationError`."""
+    return _hash(__version__, _hash_camera(camera), load_requirements(requirements).model_dump_json())
+
+
+def hash_inputs(results: ResultsStore, night: NightKey) -> str:
+    """Return a checksum of a night's own inputs. It shows the changes by roles of version 0.4.0, which set no marks."""
+    camera, run, day_obs = night
+    _, n_summaries, sum_of_versions = results.night_stamp(camera, day_obs=day_obs, run=run)
+    return _hash(
+        n_summaries,
+        sum_of_versions,
+        read_observer_grades(results, camera, day_obs),
+        read_observer_input(results.engine, camera).ignored_by_night.get(day_obs),
+        [limit.id for limit in ObserverLimitStore(results.engine).list_in_force(camera, day_obs)],
+    )
+
+
+class Comparisons:
+    """The present checksums of what nights are compared with. An instance reads each one once.
+
+    The name of a comparison is a JSON list: its kind, the pipeline, and what selects the baselines or the field.
+    """
+
+    def __init__(self, results: ResultsStore, requirements: Requirements) -> None:
+        self._features = FeatureStore(results.engine, requirements)
+        self._due = DueStore(results.engine)
+        self._checksums: dict[str, str] = {}
+
+    def list_fields(self, night: NightKey) -> set[str]:
+        """Return the names of the comparisons with the clearest exposures of a night's fields."""
+        systems = self._features.list_systems(night.camera, night.day_obs, run=night.run)
+        return {
+            json.dumps([FIELD, pipeline, system])
+            for pipeline, system in systems
+            if system not in {None, CATALOGUE_SYSTEM}
+        }
+
+    def read(self, night: NightKey) -> dict[str, str]:
+        """Return the checksums of all comparisons of a night."""
+        camera, run, day_obs = night
+        names = self.list_fields(night)
+        for pipeline in {pipeline for pipeline, _ in self._features.list_systems(camera, day_obs, run=run)}:
+            for record in self._features.night(camera, day_obs, run=run, pipeline=pipeline):
+                names.add(json.dumps([BASELINES, pipeline, day_obs, record.setup.configuration, record.clock_epoch]))
+                if is_out_of_focus(record):
+                    names.add(json.dumps([ACCEPTED, pipeline]))
+        return {name: self._read_checksum(night, name) for name in names}
+
+    def have_changed(self, night: NightKey, checksums: dict[str, str]) -> bool:
+        """Return whether any of some comparisons of a night no longer has its checksum."""
+        return any(self._read_checksum(night, name) != checksum for name, checksum in checksums.items())
+
+    def list_exposed(self, changed: NightKey, former_fields: Iterable[str]) -> dict[NightKey, dict[str, str]]:
+        """Return the stored checksums of other nights that a change of one night may have outdated."""
+        stored = self._due.read_comparisons(changed.camera, changed.run)
+        shared = {*former_fields, *self.list_fields(changed), *stored.pop(changed.day_obs, ())}
+
+        def is_exposed(name: str) -> bool:
+            match json.loads(name):
+                case [kind, _, day_obs, _, epoch] if kind == BASELINES:
+                    return bool(day_obs > changed.day_obs or epoch)
+                case [kind, _]:
+                    return bool(kind == ACCEPTED)
+            return name in shared
+
+        exposed = {}
+        for day_obs, checksums in sorted(stored.items()):
+            if selected := {name: checksum for name, checksum in checksums.items() if is_exposed(name)}:
+                exposed[changed._replace(day_obs=day_obs)] = selected
+        return exposed
+
+    def _read_checksum(self, night: NightKey, name: str) -> str:
+        if name not in self._checksums:
+            self._checksums[name] = _hash(*self._read_values(night, name))
+        return self._checksums[name]
+
+    def _read_values(self, night: NightKey, name: str) -> Iterable[object]:
+        kind, pipeline, *selection = json.loads(name)
+        selector = make_selector(SeriesKey(night.camera, night.run, pipeline), night.day_obs)
+        if kind == BASELINES:
+            _, configuration, epoch = selection
+            nights = self._features.earlier_baselines(selector, tuple(configuration), epoch)
+            return list_used_values(nights, tuple(configuration))
+        if kind == FIELD:
+            records = self._features.clearest_of_field(selector, *selection)
+        else:
+            records = self._features.accepted(selector)
+        return (record.model_dump_json() for record in records)

@@ -1,0 +1,200 @@
+"""Read and clear the marks of nights, and store their hindsight."""
+
+import uuid
+import zlib
+from collections.abc import Collection, Iterable, Sequence
+from typing import Literal, NamedTuple
+
+import sqlalchemy as sa
+import structlog
+
+from rapid.stores.results.changes_schema import night_change, summary_change
+from rapid.stores.results.due_schema import DueWork, night_due, night_hindsight
+from rapid.stores.results.settling_lease import SettlingLease
+from rapid.stores.results.sql import SqlStore, upsert
+
+log = structlog.get_logger()
+
+_DUE = night_due.c
+_STORED = night_hindsight.c
+_IS_HINDSIGHT = _DUE.work == DueWork.HINDSIGHT.value
+_IS_MARK = _DUE.id == sa.bindparam("mark")
+_MARKED = (
+    sa.select(_DUE.run, _DUE.day_obs, _DUE.work)
+    .add_columns(sa.func.min(_DUE.id), sa.func.max(_DUE.id), sa.func.count(_DUE.is_awaited), sa.func.max(_DUE.error))
+    .where(_DUE.camera == sa.bindparam("camera"))
+    .group_by(_DUE.run, _DUE.day_obs, _DUE.work)
+    .order_by(_DUE.day_obs)
+)
+
+
+class NightKey(NamedTuple):
+    """A night of one camera in one run."""
+
+    camera: str
+    run: str
+    day_obs: int
+
+
+class Stage(NamedTuple):
+    """One half of the pass over a night: its hindsight, or all that precedes it and that other nights depend on."""
+
+    night: NightKey
+    is_hindsight: bool
+
+
+class DueStage(NamedTuple):
+    """The marks of a stage that have one kind of work. ``error`` says why the last attempt has failed."""
+
+    stage: Stage
+    first_id: int
+    last_id: int
+    is_awaited: bool
+    error: str | None
+
+
+class Mark(NamedTuple):
+    """A row of ``night_due``."""
+
+    id: int
+    work: DueWork
+    exposure: int
+    resume_at: int
+
+
+class HindsightStamp(NamedTuple):
+    """The id of a stored hindsight, and the checksums of the settings and the night's inputs that it was made from."""
+
+    revision: str
+    settings: str
+    inputs: str
+
+
+def _match_stage(stage: Stage) -> sa.ColumnElement[bool]:
+    of_night = (_DUE[name] == value for name, value in stage.night._asdict().items())
+    return sa.and_(*of_night, _IS_HINDSIGHT if stage.is_hindsight else ~_IS_HINDSIGHT)
+
+
+def _make_mark_row(night: NightKey, work: DueWork) -> dict[str, object]:
+    return night._asdict() | {"work": work.value, "exposure": 0}
+
+
+def _clear(connection: sa.Connection, marks: Iterable[Mark]) -> None:
+    if rows := [{"mark": mark.id} for mark in marks]:
+        connection.execute(night_due.delete().where(_IS_MARK), rows)
+
+
+class DueStore(SqlStore):
+    """The marks and the stored hindsight. A method with a ``lease`` raises `LeaseLostError` unless that is held."""
+
+    def list_due(self, camera: str) -> list[DueStage]:
+        """Return what is due, oldest night first."""
+        return [
+            DueStage(Stage(NightKey(camera, run, day), work == DueWork.HINDSIGHT), first, last, n_awaited > 0, error)
+            for run, day, work, first, last, n_awaited, error in self._fetch(_MARKED, {"camera": camera})
+        ]
+
+    def is_due(self, night: NightKey) -> bool:
+        """Return whether a night has a mark."""
+        return bool(self._fetch(sa.select(_DUE.id).filter_by(**night._asdict()).limit(1)))
+
+    def may_change(self, night: NightKey) -> bool:
+        """Return whether a night has a mark, or may get one from the pass over another night."""
+        of_run = sa.select(_DUE.id).filter_by(camera=night.camera, run=night.run)
+        is_spreading = sa.and_(~_IS_HINDSIGHT, _DUE.error.is_(None))
+        return bool(self._fetch(of_run.where(sa.or_(_DUE.day_obs == night.day_obs, is_spreading)).limit(1)))
+
+    def list_errors(self, camera: str, run: str) -> dict[int, str]:
+        """Return why the last pass has failed, for each night in which it has."""
+        failed = (marks for marks in self.list_due(camera) if marks.stage.night.run == run)
+        return {marks.stage.night.day_obs: marks.error for marks in failed if marks.error}
+
+    def list_nights(self, camera: str) -> list[NightKey]:
+        """Return the nights of all runs, oldest first."""
+        query = sa.select(*(night_change.c[name] for name in NightKey._fields)).filter_by(camera=camera)
+        return [NightKey(*row) for row in self._fetch(query.order_by(night_change.c.day_obs))]
+
+    def mark(self, nights: Iterable[NightKey], work: DueWork) -> None:
+        """Mark whole nights, except those that have this mark and have not been begun."""
+        if not (rows := [_make_mark_row(night, work) for night in nights]):
+            return
+        with self._begin("cannot write night_due") as connection:
+            for row in rows:
+                if not connection.execute(sa.select(_DUE.id).filter_by(**row, resume_at=None)).first():
+                    connection.execute(night_due.insert(), row)
+
+    def set_awaited(self, stage: Stage) -> None:
+        """Tell the holder of the lease that somebody is waiting for a stage."""
+        # One mark is enough, and an update of several could deadlock with the pass.
+        newest = sa.select(sa.func.max(_DUE.id)).where(_match_stage(stage)).scalar_subquery()
+        self._change(night_due.update().where(_DUE.id == newest).values(is_awaited=True))
+
+    def set_error(self, stage: Stage, error: str) -> None:
+        """Record why a stage has failed. It stays due."""
+        self._change(night_due.update().where(_match_stage(stage)).values(error=error[:500], is_awaited=None))
+
+    def begin(self, stage: Stage, lease: SettlingLease) -> list[Mark]:
+        """Return the marks that a pass will clear. Those that are added from now on need another pass."""
+        is_begun = _DUE.resume_at.is_not(None)
+        with lease.fenced() as connection:
+            connection.execute(night_due.update().where(_match_stage(stage), ~is_begun).values(resume_at=_DUE.exposure))
+            rows = connection.execute(sa.select(night_due).where(_match_stage(stage), is_begun))
+            return [Mark(row.id, DueWork(row.work), row.exposure, row.resume_at) for row in rows]
+
+    def save_position(self, stage: Stage, exposure: int, lease: SettlingLease) -> None:
+        """Record that the marks which were begun are dealt with up to, but not including, an exposure."""
+        passed = night_due.update().where(_match_stage(stage), _DUE.resume_at < exposure)
+        with lease.fenced() as connection:
+            connection.execute(passed.values(resume_at=exposure))
+
+    def finish_features(self, night: NightKey, marks: Sequence[Mark], lease: SettlingLease) -> None:
+        """Replace some marks of a night by one for its hindsight."""
+        with lease.fenced() as connection:
+            _clear(connection, marks)
+            connection.execute(night_due.insert(), _make_mark_row(night, DueWork.HINDSIGHT))
+
+    def finish_hindsight(
+        self,
+        night: NightKey,
+        marks: Collection[Mark],
+        lease: SettlingLease,
+        *,
+        settings: str,
+        inputs: str,
+        comparisons: dict[str, str],
+        grades: bytes,
+        verdicts: bytes,
+    ) -> None:
+        """Store the hindsight of a night, and clear some marks."""
+        row = night._asdict() | HindsightStamp(uuid.uuid4().hex, settings, inputs)._asdict()
+        row |= {"comparisons": comparisons, "grades": zlib.compress(grades), "verdicts": zlib.compress(verdicts)}
+        with lease.fenced() as connection:
+            upsert(connection, night_hindsight, [row], NightKey._fields)
+            _clear(connection, marks)
+
+    def count_changes(self, night: NightKey) -> dict[tuple[int, str], int]:
+        """Return how often each summary of a night has changed, by exposure and pipeline."""
+        rows = self._fetch(sa.select(summary_change).filter_by(**night._asdict()))
+        return {(row.exposure, row.pipeline): row.n for row in rows}
+
+    def read_stamp(self, night: NightKey) -> HindsightStamp | None:
+        """Return the stamp of a night's hindsight; None if none is stored."""
+        query = sa.select(*(_STORED[name] for name in HindsightStamp._fields)).filter_by(**night._asdict())
+        return next((HindsightStamp(*row) for row in self._fetch(query)), None)
+
+    def read_revisions(self, camera: str, run: str) -> dict[int, str]:
+        """Return the id of each night's hindsight."""
+        return dict(self._fetch(sa.select(_STORED.day_obs, _STORED.revision).filter_by(camera=camera, run=run)))
+
+    def read_comparisons(self, camera: str, run: str) -> dict[int, dict[str, str]]:
+        """Return for each night the checksums of what its hindsight has taken from other nights."""
+        return dict(self._fetch(sa.select(_STORED.day_obs, _STORED.comparisons).filter_by(camera=camera, run=run)))
+
+    def read_document(self, night: NightKey, name: Literal["grades", "verdicts"]) -> bytes | None:
+        """Return a part of a night's hindsight; None if it is missing or damaged."""
+        rows = self._fetch(sa.select(_STORED[name]).filter_by(**night._asdict()))
+        try:
+            return zlib.decompress(rows[0][0]) if rows else None
+        except zlib.error:
+            log.warning("The stored hindsight of a night is damaged and is ignored", day_obs=night.day_obs)
+            return None

@@ -1,0 +1,246 @@
+"""Whatever the history of a results store, its settled nights equal those of a single ordered run."""
+
+import asyncio
+import contextlib
+import json
+import random
+from datetime import UTC, datetime
+
+import pytest
+import sqlalchemy as sa
+from typer.testing import CliRunner
+
+from payloads.night.season import weigh_exposures
+from payloads.verdict.verdict import Judgement
+from rapid.cli import app
+from rapid.definitions.camera.store import load_camera
+from rapid.gather.settling import night_pass
+from rapid.gather.settling.background import BackgroundSettler
+from rapid.gather.settling.settler import Settler
+from rapid.gather.verdict import add_verdict
+from rapid.judging.hindsight import judge_whole_night, read_stored_hindsight
+from rapid.reports.keepers import SettledNights
+from rapid.stores.nightlog.models import Flag
+from rapid.stores.nightlog.store import NightLog
+from rapid.stores.products.store import open_products
+from rapid.stores.results.due import DueStore, NightKey, Stage
+from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore
+from rapid.stores.results.settling_lease import SettlingLease
+from rapid.stores.results.store import open_results
+from tests.support.settling import settle
+from tests.support.waiting import TIMEOUT_S
+from tests.unit.payloads.verdict.test_reference import make_summary_and_result
+
+CAMERA, NOW = "LATISS", datetime(2026, 12, 1, tzinfo=UTC)
+DAYS = FIRST, SECOND, THIRD = 20261101, 20261102, 20261103
+NO_COORDINATES = {"ra_deg": None, "dec_deg": None}
+
+
+@pytest.fixture
+def local(tmp_path):
+    """A store in SQLite, for what does not depend on the database."""
+    with contextlib.closing(open_results(str(tmp_path / "data" / "results.sqlite"))) as store:
+        yield store
+
+
+@pytest.fixture
+def products(tmp_path):
+    return open_products(str(tmp_path / "products"))
+
+
+def expose(results, day_obs, seq_num, *, fwhm=1.0, **options):
+    summary, result = make_summary_and_result(seq_num, **{"object_name": "M 13"} | options)
+    for record, ending in ((result, ""), (summary, "_median")):
+        record.day_obs, record.exposure = day_obs, day_obs * 100_000 + seq_num
+        record.metrics[f"psf_fwhm_arcsec{ending}"] = fwhm
+    results.put_result(result)
+    add_verdict(summary, results, [result])
+    results.put_summary(summary)
+
+
+def expose_backlog(results):
+    """Process a night newest first. Its last two exposures are cloudy, which their first verdicts cannot know."""
+    for seq_num in (5, 4, 3, 2, 1):
+        expose(results, FIRST, seq_num, loss_mag=float(seq_num > 3))
+
+
+def annotate(results, day_obs, seq_num, **fields):
+    fields = fields or {"verdict": Judgement.BAD, "judged": Judgement.GOOD}
+    exposure_id = day_obs * 100_000 + seq_num
+    return NightLog(results.engine).write(
+        CAMERA, day_obs, author="observer", now=NOW, exposure_id=exposure_id, **fields
+    )
+
+
+def read_exposures(results, days=DAYS):
+    nights = SettledNights(results, load_camera(CAMERA))
+    return [exposure for day_obs in days for exposure in nights.read_grades(day_obs).exposures]
+
+
+def count_bad(results):
+    return sum(exposure.grade is Judgement.BAD for exposure in read_exposures(results))
+
+
+def read_outcome(results):
+    """Return the two documents from which pages, exports and commands read, without the verdicts at the time."""
+    hindsights = [read_stored_hindsight(results, NightKey(CAMERA, "prompt", day_obs)) for day_obs in DAYS]
+    verdicts = {name: verdict for hindsight in hindsights for name, (_, verdict) in hindsight.revisions.items()}
+    return verdicts, [exposure.model_dump(exclude={"grade_at_the_time"}) for exposure in read_exposures(results)]
+
+
+def run_keep(tmp_path, **environment):
+    command = ["night", "keep", "all", "--json", "--camera", CAMERA, "--data", str(tmp_path / "data")]
+    return CliRunner().invoke(app, command, env=environment, catch_exceptions=False)
+
+
+@pytest.mark.parametrize("seed", range(2))
+def test_any_history_ends_as_the_ordered_run(results, local, products, seed, monkeypatch):
+    monkeypatch.setattr(night_pass, "N_EXPOSURES_PER_SAVE", 2)
+    rng = random.Random(seed)
+    events = []
+    for day_obs in DAYS:
+        for seq_num in range(1, 7):
+            conditions = {"loss_mag": rng.choice([0, 0, 0.2, 1]) + rng.gauss(0, 0.01), "fwhm": rng.uniform(0.9, 1.3)}
+            conditions |= {"n_seen": rng.randint(40, 60)} | (NO_COORDINATES if seed % 2 else {})
+            events.append((expose, day_obs, seq_num, conditions))
+    events += [(annotate, rng.choice(DAYS), n, fields) for n, fields in ((1, {}), (4, {}), (3, {"flag": Flag.JUNK}))]
+    for act, day_obs, seq_num, options in events:
+        act(local, day_obs, seq_num, **options)
+    settle(local)
+
+    rng.shuffle(events)
+    gathers = [Settler(results, products, load_camera(CAMERA)) for _ in range(2)]
+    for act, day_obs, seq_num, options in events:
+        act(results, day_obs, seq_num, **options)
+        for _ in range(rng.choice([0, 3, 10, 60])):
+            gather = rng.choice(gathers)
+            if gather.lead() and (due := gather.store.list_due(CAMERA)):
+                gather.advance(rng.choice(due).stage, must_pause=lambda: rng.random() < 0.3)
+        if rng.random() < 0.3:  # Both are killed, and the lease expires.
+            gathers = [Settler(results, products, load_camera(CAMERA)) for _ in gathers]
+            SettlingLease(results.engine, CAMERA).revoke()
+    for gather in gathers:
+        gather.release()
+    settle(results, products)
+
+    assert read_outcome(results) == read_outcome(local)
+
+
+def test_a_pass_that_has_lost_its_lease_stores_no_hindsight(results, products):
+    expose(results, FIRST, 1)
+    night = NightKey(CAMERA, "prompt", FIRST)
+    stalled, other = (Settler(results, products, load_camera(CAMERA)) for _ in range(2))
+    assert (stalled.lead(), other.lead()) == (True, False)
+    stalled.advance(Stage(night, is_hindsight=True), must_pause=lambda: True)
+
+    with results.engine.begin() as connection:
+        connection.execute(sa.text("UPDATE settling_lease SET renewed_s = renewed_s - 60"))
+    assert other.lead()
+    while stalled.begun:
+        stalled.advance(Stage(night, is_hindsight=True))
+    assert read_stored_hindsight(results, night) is None
+    assert not stalled.lead()
+
+
+async def test_a_new_gather_announces_the_revised_verdicts_while_a_command_waits(local, products):
+    expose_backlog(local)
+    announced, stop = asyncio.Queue(), asyncio.Event()
+    settler = Settler(local, products, load_camera(CAMERA))
+    assert settler.lead()
+    gather = asyncio.create_task(BackgroundSettler(settler, (), announced.put).run(stop))
+    try:
+        async with asyncio.timeout(TIMEOUT_S):
+            await asyncio.to_thread(settle, local)
+    finally:
+        stop.set()
+        await gather
+    revised = [announced.get_nowait() for _ in range(announced.qsize())]
+    assert [summary.seq_num for summary in revised if summary.verdict.main_cause == "clouds"] == [4, 5]
+
+
+@pytest.mark.parametrize("hazy_day", [FIRST, THIRD])
+@pytest.mark.parametrize("days_without_coordinates", [(), (FIRST,), (SECOND,), DAYS])
+def test_a_hazy_night_has_its_weight_wherever_it_is(local, hazy_day, days_without_coordinates):
+    for day_obs in DAYS:
+        for seq_num in (1, 2, 3):
+            header = NO_COORDINATES | {"object_name": "m13"} if day_obs in days_without_coordinates else {}
+            expose(local, day_obs, seq_num, loss_mag=0.5 * (day_obs == hazy_day), **header)
+        settle(local)
+    expected = [10**-0.4 if day_obs == hazy_day else 1.0 for day_obs in DAYS for _ in range(3)]
+    assert list(weigh_exposures(read_exposures(local)).values()) == pytest.approx(expected, abs=0.01)
+
+
+def test_an_earlier_night_changes_the_hindsight_but_not_what_observers_saw(local):
+    for seq_num in (1, 2, 3):
+        expose(local, SECOND, seq_num, loss_mag=1.0)
+    settle(local)
+    seen = local.summaries(CAMERA)
+    for seq_num in (1, 2, 3):
+        expose(local, FIRST, seq_num)
+    settle(local)
+    assert count_bad(local) == 3
+    assert local.summaries(CAMERA, day_obs=SECOND) == seen
+
+
+def test_an_override_renews_only_the_nights_that_depend_on_it(local):
+    days = range(FIRST, FIRST + 14)
+    for field, day_obs in enumerate(days):
+        for seq_num in (1, 2):
+            expose(local, day_obs, seq_num, field=field, ra_deg=10.0 * field + 1, fwhm=1.0 + 0.02 * seq_num)
+    settle(local)
+    before = DueStore(local.engine).read_revisions(CAMERA, "prompt")
+    annotate(local, SECOND, 1)
+    settle(local)
+
+    after = DueStore(local.engine).read_revisions(CAMERA, "prompt")
+    assert [day_obs for day_obs in days if after[day_obs] == before[day_obs]] == [days[0], days[-1]]
+    for day_obs in days:
+        assert read_stored_hindsight(local, NightKey(CAMERA, "prompt", day_obs)) == judge_whole_night(
+            local, CAMERA, day_obs
+        )
+
+
+@pytest.mark.parametrize("is_migrated", [False, True], ids=["written by an old role", "written before the upgrade"])
+def test_an_unfinished_night_of_an_earlier_version_is_repaired_silently(results, results_url, products, is_migrated):
+    expose_backlog(results)
+    with results.engine.begin() as connection:
+        connection.execute(sa.text("DELETE FROM night_due"))
+        connection.execute(sa.text("UPDATE exposure_features SET summary_version = NULL, target = NULL"))
+        if is_migrated:
+            connection.execute(sa.text("DELETE FROM schema_addition WHERE name LIKE 'marks %'"))
+    seen = results.summaries(CAMERA), results.night_stamp(CAMERA, day_obs=FIRST)
+    open_results(results_url).close()
+    assert bool(results.due_nights(CAMERA)) == is_migrated
+
+    settle(results, products)
+    assert count_bad(results) == 2
+    assert (results.summaries(CAMERA), results.night_stamp(CAMERA, day_obs=FIRST)) == seen
+
+
+def test_a_night_that_fails_stays_due_and_stops_no_other(local, tmp_path, monkeypatch):
+    def fail_in_first_night(results, camera, day_obs, *others):
+        if day_obs == FIRST:
+            raise ValueError("an unforeseen value")
+        return apply_grades(results, camera, day_obs, *others)
+
+    apply_grades = night_pass.apply_grades
+    monkeypatch.setattr(night_pass, "apply_grades", fail_in_first_night)
+    for day_obs in DAYS:
+        expose(local, day_obs, 1)
+    assert "may be incomplete, and are not stored: ValueError" in run_keep(tmp_path).stderr
+    assert local.due_nights(CAMERA) == [FIRST]
+
+
+def test_a_command_on_read_only_data_settles_a_copy(local, tmp_path):
+    expose_backlog(local)
+    kept = run_keep(tmp_path, RAPID_RESULTS_URL=f"sqlite:///file:{local.engine.url.database}?mode=ro&uri=true")
+    assert len(json.loads(kept.stdout)) == 3
+    assert local.due_nights(CAMERA) == [FIRST]
+    assert not list((tmp_path / "data").rglob("*.json"))
+
+
+def test_the_list_of_keepers_warns_of_unprocessed_exposures(local, tmp_path):
+    expose(local, FIRST, 1)
+    enqueued = [(FIRST * 100_000 + seq_num, EnqueuedRaws(frozenset({"quicklook"}))) for seq_num in (1, 2, 3)]
+    EnqueuedRawStore(local.engine).put(CAMERA, enqueued)
+    assert "may still change: 2 exposures not processed yet" in run_keep(tmp_path).stderr
