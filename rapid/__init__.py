@@ -12,9 +12,7 @@ if (
     del sys.path[0]
 
 from rapid.base.runtime.former_names import install as _install_former_names
-from rapid.base.runtime.offline import install as _keep_astropy_offline
 
 __version__ = "0.4.0"
 
 _install_former_names()
-_keep_astropy_offline()

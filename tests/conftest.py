@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 from hypothesis import HealthCheck, settings
 
+from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.redaction import forget_secrets
 from tests.support.fork_server import ForkedProcess, start_roles_with
 from tests.support.leftovers import stop_leftovers
@@ -25,6 +26,7 @@ settings.load_profile("steady")
 
 def pytest_configure(config: pytest.Config) -> None:
     """Prepare the environment that the tests and their processes inherit."""
+    keep_astropy_offline()
     # A shell makes its background jobs ignore SIGINT, and the roles that tests stop with it would inherit that.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -116,7 +116,7 @@ def _describe_class(name: str, cls: type) -> Iterator[str]:
                 case ast.FunctionDef(method) | ast.AsyncFunctionDef(method):
                     docstrings[method] = ast.get_docstring(statement) or docstrings.get(method, "")
                     # Methods of an internal base class are described nowhere else.
-                    if base is cls or base.__module__ not in list_public_modules():
+                    if base is cls or not _is_public(base):
                         methods[method] = statement
     yield f"### `{name}`"
     if "__init__" in methods and not getattr(cls, "_is_protocol", False):
@@ -131,6 +131,10 @@ def _describe_class(name: str, cls: type) -> Iterator[str]:
         if not isinstance(member, property | functools.cached_property):
             yield format_block(_format_signature(method, getattr(cls, method), node), "python")
         yield from _format_docstring(docstrings[method])
+
+
+def _is_public(cls: type) -> bool:
+    return cls.__module__ in list_public_modules() and cls.__name__ in import_module(cls.__module__).__all__
 
 
 def _format_fields(cls: type, annotations: dict[str, ast.expr]) -> str:

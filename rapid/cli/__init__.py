@@ -6,6 +6,7 @@ from typing import Annotated, TextIO, cast
 
 import typer
 
+from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.base.text.plain_text import PlainOutput, format_error_message
 from rapid.cli.commands import COMMAND_WORDS, SHOWS_ALL_COMMANDS, RapidGroup
 from rapid.cli.config_option import use_settings_file
@@ -80,6 +81,7 @@ def main() -> None:
     """Run `rapid`. An error prints one sentence on standard error; the exit status is 2 for wrong usage, otherwise 1."""
     sys.stdout = cast(TextIO, PlainOutput(sys.stdout))
     sys.stderr = cast(TextIO, RedactedOutput(sys.stderr))
+    keep_astropy_offline()
     try:
         app()
     except SystemExit as end:

@@ -14,15 +14,18 @@ import getpass
 import time
 import uuid
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
-from typing import Any
+from typing import Any, SupportsIndex, cast
+
+from pydantic import BaseModel
 
 from payloads.verdict.verdict import ExposureVerdict
+from rapid.base.text.json_text import replace_numpy_values
 from rapid.board.dispatch.connection import AsyncConnection, BlockingConnection
 from rapid.board.dispatch.marked_positions import MarkedPosition, wait_for_position
 from rapid.board.dispatch.operation import AsyncClient, AsyncSession, BlockingClient, BlockingSession, operation
 from rapid.board.dispatch.redis_operation import Command, RedisOperation, with_retries
 from rapid.board.dispatch.verdicts import wait_for_verdict
-from rapid.board.requests.answers import RequestAnswer
+from rapid.board.requests.answers import AmpTest, AnalysisAnswer, CalibAnswer, ExposureAnswer, RedoAnswer, RequestAnswer
 from rapid.board.requests.commands import RequestCommands
 from rapid.board.requests.models import RequestChange, RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.reading import read_spec
@@ -32,10 +35,16 @@ from rapid.board.requests.time_span import LAST_HALF_HOUR
 from rapid.errors import NotFoundError, RapidError
 
 __all__ = [
+    "AmpTest",
+    "AnalysisAnswer",
     "AsyncRapidClient",
     "AsyncRequest",
+    "CalibAnswer",
+    "ExposureAnswer",
+    "MarkedPosition",
     "NoAnswerError",
     "RapidClient",
+    "RedoAnswer",
     "Request",
     "RequestAnswer",
     "RequestChange",
@@ -89,15 +98,15 @@ class NoAnswerError(RapidError, TimeoutError):
 def make_spec(
     *,
     select: Mapping[str, Any] | None = None,
-    exposures: int | str | Iterable[Any] | None = None,
+    exposures: SupportsIndex | str | Iterable[Any] | None = None,
     group: str | Mapping[str, Any] | None = None,
-    next: int | Mapping[str, Any] | None = None,  # noqa: A002 - the field's name in the schema
-    sequence: int | Mapping[str, Any] | None = None,
+    next: SupportsIndex | Mapping[str, Any] | None = None,  # noqa: A002 - the field's name in the schema
+    sequence: SupportsIndex | Mapping[str, Any] | None = None,
     time: Iterable[Any] | None = None,
     client_key: str | None = None,
     **others: Any,
 ) -> RequestSpec:
-    """Return a request from keyword arguments, with short forms expanded.
+    """Return a request from keyword arguments, with short forms expanded. Numbers and lists may be numpy's.
 
     Parameters
     ----------
@@ -129,17 +138,16 @@ def make_spec(
     """
     selection = {**(select or {}), **{kind: others.pop(kind) for kind in KINDS if kind in others}}
     if exposures is not None:
-        selection["exposures"] = [exposures] if isinstance(exposures, int | str | Mapping) else list(exposures)
-    if group is not None:
-        selection["group"] = {"group_id": group} if isinstance(group, str) else dict(group)
-    if next is not None:
-        selection["next"] = {"n": next} if isinstance(next, int) else dict(next)
-    if sequence is not None:
-        selection["sequence"] = {"of": sequence} if isinstance(sequence, int | str) else dict(sequence)
+        is_list = isinstance(exposures, Iterable) and not isinstance(exposures, str | Mapping)
+        selection["exposures"] = list(cast(Iterable[Any], exposures)) if is_list else [exposures]
+    for kind, field, value in (("group", "group_id", group), ("next", "n", next), ("sequence", "of", sequence)):
+        if value is not None:
+            selection[kind] = dict(value) if isinstance(value, Mapping | BaseModel) else {field: value}
     if time is not None or (others.get("analysis") and not selection):
         selection["time"] = LAST_HALF_HOUR if time is None else time
     # Generate an idempotency key, so that a submission that is retried after a lost reply is not processed twice.
-    return read_spec({**others, "select": selection, "client_key": client_key or f"auto-{uuid.uuid4().hex}"})
+    document = {**others, "select": selection, "client_key": client_key or f"auto-{uuid.uuid4().hex}"}
+    return read_spec(replace_numpy_values(document))
 
 
 def explain_timeout(record: RequestRecord, timeout_s: float) -> str:
@@ -298,7 +306,7 @@ class _Client:
     @operation
     def recent(self, limit: int = 50, *, refused: bool = False) -> RedisOperation[list[RequestRecord]]:
         """Return requests, newest first: accepted ones, or refused ones."""
-        return RequestCommands.recent(self._request_commands, limit, refused=refused)
+        return RequestCommands.recent(self._request_commands, int(limit), refused=refused)
 
     @operation
     def next_verdict(

@@ -9,6 +9,7 @@ A *calib* is a calibration product such as a master bias, and a *build* is a job
 exposures. An *afterburner* is a pipeline that runs later and adds to the stored result of its base pipeline.
 """
 
+from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.base.runtime.process_start import begin_startup, end_startup
 from rapid.definitions.calib_kinds import GAINS, calib_kind
 from rapid.definitions.exposure.calib_keys import calib_key
@@ -427,6 +428,7 @@ def work(worker: "ChildWorker", commands: TextIO, send_reply: Callable[[ChildRep
 def main() -> None:
     """Run as ``python -m rapid.worker.child ANSWER_FD``."""
     cv2.setNumThreads(1)
+    keep_astropy_offline()
     with open_reply_pipe(watch_compilations) as send:
         if line := sys.stdin.readline():  # otherwise the parent is already gone
             settings = ChildSettings.model_validate_json(line)

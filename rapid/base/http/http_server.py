@@ -39,7 +39,7 @@ class _NoRepeatedWarnings(logging.Filter):
         return record.levelno != logging.WARNING or previous != self._last_message_and_interval
 
 
-logging.getLogger("uvicorn.error").addFilter(_NoRepeatedWarnings())
+_WARNING_FILTER = _NoRepeatedWarnings()
 
 
 def check_port(setting: str, host: str, port: int) -> None:
@@ -89,6 +89,7 @@ class HttpServer(uvicorn.Server):
         } | options
         options |= {"http": LimitedConnection, "ws": "none"}
         super().__init__(uvicorn.Config(app, access_log=False, server_header=False, proxy_headers=False, **options))
+        logging.getLogger("uvicorn.error").addFilter(_WARNING_FILTER)
         self._on_ready = ready
         self._before_shutdown = close
 

@@ -16,6 +16,7 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
 
 from rapid.base.runtime.low_priority_timeout import wait_allowing_for_load
+from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.base.runtime.process_start import SINGLE_THREAD_ENV, end_startup
 from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.base.runtime.standby import Command, Standby, take_standby
@@ -280,6 +281,7 @@ def serve_lines(handle: Callable[[str], str], *, niceness: int, delays: DelayWat
         Reports delays that do not count towards the time limit, e.g. `payloads.kernel.watch_compilations`.
     """
     os.nice(niceness)
+    keep_astropy_offline()
     end_startup()
     with open_reply_pipe(delays) as send:
         for line in sys.stdin:

@@ -3,6 +3,8 @@
 If its tables of leap seconds and Earth rotation (IERS) are old, astropy tries to download new ones from two URLs, for
 ten seconds each. This module makes it use the bundled tables instead. For dates after the end of those tables, the
 error of the Earth's rotation angle (UT1 - UTC) is still below one second of time, which is enough for quick-look processing.
+
+Only our own commands and their child processes do this. A script that imports our packages keeps its settings.
 """
 
 import sys
@@ -36,7 +38,7 @@ def _disable_downloads(iers_module: ModuleType) -> None:
     conf.iers_degraded_accuracy = "ignore"
 
 
-def install() -> None:
+def keep_astropy_offline() -> None:
     """Keep astropy offline in this process, even if it is imported already."""
     if IERS_MODULE in sys.modules:
         _disable_downloads(sys.modules[IERS_MODULE])

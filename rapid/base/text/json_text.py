@@ -2,7 +2,7 @@
 
 import json
 import math
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 MAX_BYTES = 4 << 20
@@ -83,3 +83,19 @@ def replace_non_finite(value: Any) -> Any:
     if isinstance(value, list | tuple):
         return [replace_non_finite(item) for item in value]
     return value
+
+
+def replace_numpy_values(value: Any) -> Any:
+    """Return a document in which numpy's numbers and arrays, and columns of tables, are Python's numbers and lists.
+
+    Examples
+    --------
+    >>> import numpy as np
+    >>> replace_numpy_values({"n": np.int64(3), "detectors": [np.arange(2)]})
+    {'n': 3, 'detectors': [[0, 1]]}
+    """
+    if isinstance(value, Mapping):
+        return {key: replace_numpy_values(item) for key, item in value.items()}
+    if isinstance(value, list | tuple | set | frozenset | Iterator):
+        return [replace_numpy_values(item) for item in value]
+    return value.tolist() if hasattr(value, "tolist") else value

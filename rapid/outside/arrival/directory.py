@@ -65,9 +65,6 @@ N_NETWORK_READERS = 4
 Local files are read one by one. Their time goes to parsing, and threads would only compete for the interpreter's lock.
 """
 
-# A folder created while its parent is being listed is watched twice. Watchdog logs that; it is harmless.
-warnings.filterwarnings("ignore", message="Callback with id", category=RuntimeWarning)
-
 CHANGED_FOLDERS_INTERVAL_S = 2.0
 """Time between listings of changed folders [s]. These find the raws for which no file system event is sent."""
 
@@ -288,6 +285,8 @@ class _DirectoryWatcher:
             await asyncio.sleep(self._source.full_listing_interval_s)
 
     async def _start_observer(self) -> BaseObserver | None:
+        # A folder created while its parent is being listed is watched twice. Watchdog logs that; it is harmless.
+        warnings.filterwarnings("ignore", message="Callback with id", category=RuntimeWarning)
         observer = Observer()
         event_types: list[type[FileSystemEvent]] = [
             # FileModifiedEvent is left out, because writing one raw causes hundreds of them.

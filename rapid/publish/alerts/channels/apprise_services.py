@@ -32,8 +32,11 @@ PRIORITIES = {
 }
 """The priorities of a follow-up message, and of the severities warning, serious and critical, by Apprise's name of a service."""
 
-# Apprise logs addresses and topics. What it has to say about a delivery is read from the result instead.
-logging.getLogger("apprise").propagate = False
+
+def _open_service(url: str) -> apprise.Apprise:
+    # Apprise logs addresses and topics. What it has to say about a delivery is read from the result instead.
+    logging.getLogger("apprise").propagate = False
+    return apprise.Apprise(url)
 
 
 class AppriseService(Receiver):
@@ -46,7 +49,7 @@ class AppriseService(Receiver):
     @field_validator("apprise")
     @classmethod
     def _check_url(cls, url: str) -> str:
-        if len(apprise.Apprise(url)) != 1:
+        if len(_open_service(url)) != 1:
             raise ValueError("must be one URL that Apprise accepts, like tgram://TOKEN/CHAT; see `apprise --details`")
         return url
 
@@ -63,7 +66,7 @@ class AppriseService(Receiver):
     def send(self, message: Message) -> None:
         """Send subject and body, and the exposure's image if the service accepts attachments."""
         _adapt_environment()
-        service = apprise.Apprise(self._add_priority(message))
+        service = _open_service(self._add_priority(message))
         picture = message.read_picture() if service[0].attachment_support else None
         attachment = ("exposure.jpg", picture) if picture else None
         _notify(
@@ -73,7 +76,7 @@ class AppriseService(Receiver):
     def send_report(self, report: ReportMessage, recipients: Sequence[str]) -> Mapping[str, str]:  # noqa: ARG002 - it has one recipient
         """Send the night's summary, and the report if the service accepts attachments."""
         _adapt_environment()
-        service = apprise.Apprise(self.apprise)
+        service = _open_service(self.apprise)
         body = f"{report.summary.encode()[:MAX_BODY_BYTES].decode(errors='ignore')}\n\n{report.url}".strip()
         attachment = (report.file_name, report.html.encode()) if service[0].attachment_support else None
         try:
@@ -87,7 +90,7 @@ class AppriseService(Receiver):
 
     def _add_priority(self, message: Message) -> str:
         """Return the URL with the priority of a message. A priority that the URL has already applies to firing alerts."""
-        priorities = PRIORITIES.get(str(apprise.Apprise(self.apprise)[0].service_name))
+        priorities = PRIORITIES.get(str(_open_service(self.apprise)[0].service_name))
         query = self.apprise.partition("?")[2]
         if priorities is None or (message.status.is_firing and "priority" in parse_qs(query.lower())):
             return self.apprise
