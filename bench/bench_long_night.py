@@ -250,6 +250,7 @@ def main() -> int:
             options=SystemOptions(n_workers=arguments.workers, with_display=True),
             wrap_target=sampler.wrap_target,
             on_step=sampler.step,
+            is_load_test=True,
         )
     finally:
         shutil.rmtree(folder, ignore_errors=True)

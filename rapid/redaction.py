@@ -32,6 +32,10 @@ _WORD = re.compile(r"[^\W_]+")
 _URL = re.compile(r"([A-Za-z][\w+.-]*://|)([^/?#]*)([^?#]*)[?#]?(.*)", re.DOTALL)
 _HOST_AND_PORT = re.compile(r"(\[[\w:.%]+\]|[\w.-]+)(:\d{1,5})?")
 _PASSWORD_NAME = re.compile(r"pass|pwd|token|secret|key$|key\.pem|credential", re.IGNORECASE)
+_SECRET_KEY = re.compile(
+    r"passw|passphrase|pwd|token|secret|credential|authorization|(api|access|private).?key", re.IGNORECASE
+)
+"""The keys of secrets among science settings, in which ``bandpass`` and ``header_key`` are harmless."""
 _ASSIGNMENT = re.compile(
     rf"""([\w.-]*(?:{_PASSWORD_NAME.pattern}|key(?=\s*=))[\w.-]*["']?(?:\s*=\s*|:\s+|(?<=["']):))("[^"]*"|'[^']*'|[^\s&;]+)""",
     re.IGNORECASE,
@@ -240,6 +244,25 @@ def redact_value(text: str) -> str:
     if is_web and ("hook" in address.lower() or any(map(_looks_like_key, re.split("[/?&=]", path)))):
         path = path and PLACEHOLDER
     return hide_known_secrets(f"{scheme}{login and f'{PLACEHOLDER}@'}{server}{slash}{path}")
+
+
+def redact_document(value: Any, name: str = "") -> Any:
+    """Return a document without the values whose keys name a secret, and without the secrets in its URLs.
+
+    Examples
+    --------
+    >>> redact_document({"steps": [{"apiKey": "word", "bandpass": "r", "url": "https://me:word@host/stars"}]})
+    {'steps': [{'apiKey': '...', 'bandpass': 'r', 'url': 'https://...@host/stars'}]}
+    """
+    if _SECRET_KEY.search(name) and value:
+        return PLACEHOLDER
+    if isinstance(value, Mapping):
+        return {key: redact_document(item, str(key)) for key, item in value.items()}
+    if isinstance(value, list):
+        return [redact_document(item) for item in value]
+    if isinstance(value, str):
+        return hide_known_secrets(re.sub(r"\w+://\S+", lambda url: redact_value(url[0]), value))
+    return value
 
 
 def remember_environment() -> None:

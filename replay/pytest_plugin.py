@@ -36,6 +36,7 @@ code: MN
 MARKER_DEFAULTS: dict[str, Any] = {
     "plan": None,
     "recording": None,
+    "archive": None,
     "camera": None,
     "exposures": 2,
     "payload": None,
@@ -52,13 +53,28 @@ MARKER_DEFAULTS: dict[str, Any] = {
 OPTIONS = MARKER_DEFAULTS
 """The former name of `MARKER_DEFAULTS`."""
 
+ACCEPT_OPTION = "--rapid-accept"
+REPORT_FILE = "report.html"
+
+_configs: list[pytest.Config] = []
+"""The running pytest sessions; a test may run another one."""
+
+
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Add the option that accepts changed results."""
+    parser.addoption(
+        ACCEPT_OPTION, action="store_true", help="Store the results of played nights as the expected ones."
+    )
+
 
 def pytest_configure(config: pytest.Config) -> None:
     """Register the marker."""
+    _configs.append(config)
+    config.add_cleanup(lambda: _configs.remove(config))
     config.addinivalue_line(
         "markers",
         f"{MARKER}(plan, recording, camera, exposures, payload, after, config, workers, rate, seed, settings, "
-        "stall_s, strict): the night that fixture rapid_night plays through the real system",
+        "stall_s, strict, archive): the night that fixture rapid_night plays through the real system",
     )
 
 
@@ -81,6 +97,49 @@ class PlayedNight:
     folder: Path
     pipeline: str | None = None
     truth: "Mapping[int, PlannedExposure]" = field(default_factory=dict)
+
+    def assert_matches(
+        self,
+        expected: str | Path | None = None,
+        *,
+        tolerances: str | Path | None = None,
+        orchestration_only: bool = False,
+    ) -> None:
+        """Fail the test unless the night has the expected results. With ``pytest --rapid-accept``, store them instead.
+
+        Parameters
+        ----------
+        expected
+            The recording with the expected results; by default the one that was played.
+        tolerances
+            A YAML file; by default ``tolerances.yaml`` in the expected recording's folder, if there is one.
+        orchestration_only
+            Whether to compare only what was processed and how it ended, and no values.
+        """
+        from rapid.errors import RapidError
+        from replay.checking.expected_results import accept_replay, check_replay
+        from replay.checking.report import render_html, render_text
+
+        __tracebackhide__ = True
+        source = expected or self.recording.source
+        if source is None:
+            raise TypeError("a simulated night needs the path of its expected results")
+        advice = f"To store the present results as the expected ones, run pytest with {ACCEPT_OPTION}."
+
+        if _configs and _configs[-1].getoption(ACCEPT_OPTION):
+            accept_replay(Path(source), self.recording)
+            return
+        try:
+            allowed = Path(tolerances) if tolerances else None
+            report = check_replay(Path(source), self.recording, allowed, orchestration_only=orchestration_only)
+        except RapidError as error:
+            raise AssertionError(f"{error.message}. {advice}") from None
+
+        if report.is_inconclusive or not report.is_good:
+            (self.folder / REPORT_FILE).write_text(render_html(report), encoding="utf-8")
+            raise AssertionError(f"{render_text(report)}\n\nThe report is {self.folder / REPORT_FILE}. {advice}")
+        for note in report.notes:
+            sys.stderr.write(f"{MARKER}: {note}\n")
 
     def metric(self, name: str, *, pipeline: str | None = None) -> dict[tuple[int, int], Any]:
         """Return a metric by exposure id and detector number, from the pipeline of the marker's payload if it has one.
@@ -134,14 +193,18 @@ def rapid_night(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pyt
         pytest.fail(
             f"marker {MARKER}: takes keywords {', '.join(MARKER_DEFAULTS)}; got {unknown or marker.args}", pytrace=False
         )
-    return play_night(tmp_path / "night", monkeypatch, **(MARKER_DEFAULTS | keywords))
+    return play_night(tmp_path / "night", monkeypatch, **keywords)
 
 
 def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) -> PlayedNight:
-    """Play a night; see the marker's options."""
+    """Play a night in a new folder. The options and their defaults are those of the marker."""
     from rapid.errors import RapidError
     from rapid.stores.results.store import open_results
     from replay.playing.system import SystemOptions, replay_night
+
+    if unknown := sorted(options.keys() - MARKER_DEFAULTS.keys()):
+        raise TypeError(f"play_night has no option {', '.join(unknown)}")
+    options = MARKER_DEFAULTS | options
 
     definitions = folder.with_name(f"{folder.name}-definitions")
     definitions.mkdir(parents=True)
@@ -173,13 +236,17 @@ def _load_night(definitions: Path, monkeypatch: pytest.MonkeyPatch, options: Map
     from rapid.definitions.camera.store import load_camera
     from rapid.system.camera import load_and_register_camera
     from replay.recording.files import read_recording
+    from replay.recording.models import Recording
     from replay.simulated.plan import choose_default_filter, load_plan, make_plan
     from replay.simulated.recording_of_plan import recording_of_plan
 
     # Register the variable with monkeypatch, so that load_and_register_camera's change to it is undone after the test.
     monkeypatch.setenv("RAPID_CAMERA_PATH", os.environ.get("RAPID_CAMERA_PATH", ""))
+    if isinstance(options["recording"], Recording):
+        return options["recording"]
     if options["recording"] is not None:
-        return read_recording(Path(options["recording"]))
+        archives = [Path(options["archive"])] if options["archive"] else []
+        return read_recording(Path(options["recording"]), archives=archives)
     plan = options["plan"]
     if isinstance(plan, str | Path):
         return recording_of_plan(load_plan(Path(plan)))

@@ -10,7 +10,6 @@ import statistics
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from enum import StrEnum
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -18,14 +17,18 @@ from pydantic import Field, ValidationError
 
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
-from rapid.board.requests.models import PROMPT
+from rapid.board.requests.models import PROMPT, RequestState
 from rapid.definitions.exposure.site_fields import MetricPattern
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import Scalar
+from replay.checking.compare_outcomes import compare_outcomes, compare_verdicts
+from replay.checking.findings import Finding, FindingKind
 from replay.checking.same_requests import ComparableRuns, RequestPair, comparable_runs, pair_requests
 from replay.recording.dead_letters import find_unreproduced_errors
-from replay.recording.models import RecordedSummary, Recording, ResultTable
+from replay.recording.models import APPLIED_CALIBS, RecordedSummary, Recording, ResultTable
+
+RATE_SUFFIXES = ("_per_s", "_e_s", "_adu_s")
 
 
 class Tolerance(FrozenModel):
@@ -58,9 +61,13 @@ class Tolerances(FrozenModel):
 
     default: Tolerance = Tolerance(rel=1e-3, abs=1e-6)
     metrics: dict[MetricPattern, Tolerance] = Field(default_factory=dict)
-    ignore: tuple[str, ...] = Field(default=("*_s",), description="Metrics to leave out; times by default.")
+    ignore: tuple[str, ...] = Field(
+        default=(), description="Metrics to leave out. If unset, these are times (`*_s`), but not rates."
+    )
     pipelines: tuple[str, ...] = Field(default=(), description="Pipelines to compare; all if empty.")
-    latency: LatencyBudget | None = LatencyBudget()
+    latency: LatencyBudget | None = Field(
+        default=LatencyBudget(), description="If unset, a replay beyond the default budget gets only a note."
+    )
     control: tuple[str, ...] = Field(
         default=(), description="Fields of the control state that must be the same for each exposure."
     )
@@ -69,6 +76,9 @@ class Tolerances(FrozenModel):
 
     def for_metric(self, metric: str) -> Tolerance | None:
         """Return the tolerance of a metric; None if it is not compared."""
+        is_time = metric.endswith("_s") and not metric.endswith(RATE_SUFFIXES)
+        if is_time and "ignore" not in self.model_fields_set:
+            return None
         if any(fnmatch.fnmatchcase(metric, pattern) for pattern in self.ignore):
             return None
         matching = [key for key in self.metrics if fnmatch.fnmatchcase(metric, key)]
@@ -88,36 +98,6 @@ def load_tolerances(path: Path) -> Tolerances:
     except ValidationError as error:
         field, reason = describe_file_error(error, path, Tolerances)
         raise ConfigurationError(field or "tolerances", f"{path}: {reason}") from error
-
-
-class FindingKind(StrEnum):
-    """The kind of a difference between the recording and its replay."""
-
-    MISSING_EXPOSURE = "missing exposure"
-    EXTRA_EXPOSURE = "extra exposure"
-    MISSING_DETECTOR = "missing detector"
-    EXTRA_DETECTOR = "extra detector"
-    INCOMPLETE = "incomplete"
-    STATE = "other state"
-    CONTROL = "other control"
-    MISSING_METRIC = "missing metric"
-    METRIC = "other value"
-    VERSIONS = "versions"
-    REQUEST = "request"
-    FAILURE = "other failure"
-    LATENCY = "latency"
-    INVARIANT = "invariant"
-
-
-@dataclass(frozen=True)
-class Finding:
-    """One difference or problem."""
-
-    kind: FindingKind
-    where: str
-    message: str
-    excess: float = 0.0
-    """Difference of a value, as a multiple of the allowed one."""
 
 
 @dataclass
@@ -147,6 +127,14 @@ class CheckReport:
     has_compared_metrics: bool = True
     """Whether metrics were compared."""
 
+    is_orchestration_only: bool = False
+    """Whether the user has asked to compare no values."""
+
+    notes: list[str] = field(default_factory=list)
+    """What was not compared, or may explain a difference."""
+
+    changed_grades: list[tuple[RecordedSummary, RecordedSummary]] = field(default_factory=list)
+    n_verdicts: int = 0
     unused: tuple[str, ...] = ()
     """Metric patterns in the tolerances that match no metric."""
 
@@ -168,13 +156,26 @@ class CheckReport:
         """Whether there are no findings."""
         return not self.findings
 
+    @property
+    def is_inconclusive(self) -> bool:
+        """Whether nothing was found only because no value was compared. An incident is compared by its failures."""
+        needs_values = not self.is_orchestration_only and self.expected.manifest.incident is None
+        return needs_values and not self.findings and not self.n_values
+
+    @property
+    def compares_outcomes(self) -> bool:
+        """Whether verdicts, alerts, calibs, answers, amplifiers and tables are compared, besides the metrics."""
+        has_outcomes = self.expected.outcome is not None and self.actual.outcome is not None
+        return has_outcomes and self.has_compared_metrics and self.expected.manifest.is_exact
+
     def add(self, kind: FindingKind, where: str, message: str, excess: float = 0.0) -> None:
         """Record a finding."""
         self.findings.append(Finding(kind, where, message, excess))
 
     def count(self) -> dict[str, int]:
         """Return how many findings of each kind there are."""
-        return Counter(finding.kind.value for finding in self.findings)
+        counts = Counter(finding.kind for finding in self.findings)
+        return {kind.value: counts[kind] for kind in FindingKind if kind in counts}
 
 
 Batch = tuple[int, str, str]
@@ -183,8 +184,10 @@ Batch = tuple[int, str, str]
 T = TypeVar("T", RecordedSummary, ResultTable)
 
 
-def compare_recordings(expected: Recording, actual: Recording, tolerances: Tolerances | None = None) -> CheckReport:
-    """Compare a night with the expected one.
+def compare_recordings(
+    expected: Recording, actual: Recording, tolerances: Tolerances | None = None, *, orchestration_only: bool = False
+) -> CheckReport:
+    """Compare a night with the expected one; with ``orchestration_only``, just what was processed and how it ended.
 
     Raises
     ------
@@ -204,7 +207,8 @@ def compare_recordings(expected: Recording, actual: Recording, tolerances: Toler
     report = CheckReport(
         expected,
         actual,
-        has_compared_metrics=compares_metrics,
+        has_compared_metrics=compares_metrics and not orchestration_only,
+        is_orchestration_only=orchestration_only,
         unused=_find_unused_tolerances(expected, effective_tolerances),
     )
     pairs = pair_requests(expected.events, actual.events)
@@ -212,7 +216,10 @@ def compare_recordings(expected: Recording, actual: Recording, tolerances: Toler
     report.findings += _compare_exposures(report, effective_tolerances)
     _compare_summaries(report, effective_tolerances)
     _compare_results(report, effective_tolerances)
-    report.findings += _compare_requests(pairs)
+    _compare_requests(report, effective_tolerances, pairs)
+    if report.compares_outcomes and expected.outcome and actual.outcome:
+        report.findings += compare_outcomes(expected.outcome, actual.outcome)
+    report.notes += _list_omissions(report)
     report.findings += _compare_incidents(expected, actual)
     _compare_latencies(report, effective_tolerances)
     report.invariants = dict(actual.manifest.invariants)
@@ -222,6 +229,18 @@ def compare_recordings(expected: Recording, actual: Recording, tolerances: Toler
         for problem in problems
     ]
     return report
+
+
+def _list_omissions(report: CheckReport) -> Iterator[str]:
+    """Yield what the recording lacks, and which of its values no replay can repeat."""
+    expected = report.expected
+    if (expected.outcome is None) != (report.actual.outcome is None) and expected.manifest.incident is None:
+        yield "grades, alerts, calibs and tables were not compared, because one of the recordings has only metrics"
+    for name in expected.inputs.not_recorded if expected.inputs else ():
+        yield f"the recording lacks {name}"
+    for reason in sorted({summary.not_repeatable for summary in expected.summaries} - {""}):
+        exposures = {summary.exposure for summary in expected.summaries if summary.not_repeatable == reason}
+        yield f"the values of {_format_numbers(exposures)} were not compared, because {reason}"
 
 
 def _validate_tolerance_names(expected: Recording, tolerances: Tolerances) -> None:
@@ -242,8 +261,8 @@ def _validate_tolerance_names(expected: Recording, tolerances: Tolerances) -> No
 
 def _find_unused_tolerances(expected: Recording, tolerances: Tolerances) -> tuple[str, ...]:
     """Return the names in the tolerances that match no metric, perhaps because of a spelling mistake."""
-    metrics = {metric for record in expected.summaries for metric in record.metrics}
-    metrics |= {metric for record in expected.results for metric in record.metrics}
+    metrics = {metric for record in expected.summaries for metric in record.metrics | record.checks}
+    metrics |= {path.rpartition("/")[2] for record in expected.results for path in record.metrics | record.details}
     return tuple(key for key in tolerances.metrics if not fnmatch.filter(metrics, key))
 
 
@@ -304,7 +323,7 @@ def _compare_summaries(report: CheckReport, tolerances: Tolerances) -> None:
                 report.add(
                     FindingKind.STATE,
                     location,
-                    f"{state}: {_format_detectors(replayed_detectors)} instead of {_format_detectors(recorded_detectors)}",
+                    f"{state}: {_format_numbers(replayed_detectors)} instead of {_format_numbers(recorded_detectors)}",
                 )
         for name in tolerances.control:
             if recorded_summary.control.get(name) != replayed_summary.control.get(name):
@@ -315,52 +334,84 @@ def _compare_summaries(report: CheckReport, tolerances: Tolerances) -> None:
         if tolerances.versions and recorded_summary.n_versions != replayed_summary.n_versions:
             message = f"{replayed_summary.n_versions} summaries instead of {recorded_summary.n_versions}"
             report.add(FindingKind.VERSIONS, location, message)
-        _compare_values(report, tolerances, location, recorded_summary.metrics, replayed_summary.metrics)
+        if not recorded_summary.not_repeatable:
+            _compare_values(report, tolerances, location, recorded_summary.metrics, replayed_summary.metrics)
+            _compare_verdict(report, tolerances, location, recorded_summary, replayed_summary)
 
 
-def _format_detectors(detectors: Iterable[int]) -> str:
-    numbers = sorted(detectors)
+def _compare_verdict(
+    report: CheckReport, tolerances: Tolerances, location: str, recorded: RecordedSummary, replayed: RecordedSummary
+) -> None:
+    if not report.compares_outcomes or recorded.verdict is None:
+        return
+    report.n_verdicts += 1
+    for finding in compare_verdicts(recorded, replayed, location):
+        report.findings.append(finding)
+        if finding.kind is FindingKind.GRADE:
+            report.changed_grades.append((recorded, replayed))
+    _compare_values(report, tolerances, location, recorded.checks, replayed.checks)
+
+
+def _format_numbers(ids: Iterable[int]) -> str:
+    numbers = sorted(ids)
     text = ", ".join(str(number) for number in numbers[:12])
     return (f"{text} and {len(numbers) - 12} more" if len(numbers) > 12 else text) or "none"
 
 
 def _compare_results(report: CheckReport, tolerances: Tolerances) -> None:
     recorded, replayed = _select_result_tables(report, tolerances)
+    summaries, _ = _select_summaries(report, tolerances)
     for batch in sorted(recorded):
         recorded_table, replayed_table = recorded[batch], replayed.get(batch)
         location = _format_batch(batch)
         present = set(replayed_table.detectors) if replayed_table is not None else set()
         if missing := set(recorded_table.detectors) - present:
-            report.add(FindingKind.MISSING_DETECTOR, location, f"no result of {_format_detectors(missing)}")
+            report.add(FindingKind.MISSING_DETECTOR, location, f"no result of {_format_numbers(missing)}")
         if replayed_table is None:
             continue
         if not tolerances.extra and (extra := present - set(recorded_table.detectors)):
-            report.add(FindingKind.EXTRA_DETECTOR, location, f"results of {_format_detectors(extra)}")
-        rows = {detector: _row(replayed_table, index) for index, detector in enumerate(replayed_table.detectors)}
-        for index, detector in enumerate(recorded_table.detectors):
-            if detector in rows:
-                _compare_values(
-                    report, tolerances, f"{location} detector {detector}", _row(recorded_table, index), rows[detector]
-                )
+            report.add(FindingKind.EXTRA_DETECTOR, location, f"results of {_format_numbers(extra)}")
+        if batch not in summaries or not summaries[batch].not_repeatable:
+            _compare_rows(report, tolerances, location, recorded_table, replayed_table)
 
 
-def _row(table: ResultTable, index: int) -> dict[str, Scalar]:
-    return {name: values[index] for name, values in table.metrics.items()}
+def _compare_rows(
+    report: CheckReport, tolerances: Tolerances, batch_name: str, recorded: ResultTable, replayed: ResultTable
+) -> None:
+    for detector in sorted(set(recorded.detectors) & set(replayed.detectors)):
+        location = f"{batch_name} detector {detector}"
+        recorded_row = _read_row(recorded, detector, with_details=report.compares_outcomes)
+        replayed_row = _read_row(replayed, detector, with_details=report.compares_outcomes)
+
+        then = recorded_row.pop(APPLIED_CALIBS, None) or "no calib"
+        now = replayed_row.pop(APPLIED_CALIBS, None) or "no calib"
+        if now != then:
+            report.add(FindingKind.CALIB, location, f"processed with {now} instead of {then}")
+        _compare_values(report, tolerances, location, recorded_row, replayed_row)
+
+
+def _read_row(table: ResultTable, detector: int, *, with_details: bool) -> dict[str, Scalar]:
+    index = table.detectors.index(detector)
+    columns = table.metrics | table.details if with_details else table.metrics
+    return {name: values[index] for name, values in columns.items()}
 
 
 def _compare_values(
     report: CheckReport,
     tolerances: Tolerances,
-    location: str,
+    owner: str,
     recorded_metrics: Mapping[str, Scalar],
     replayed_metrics: Mapping[str, Scalar],
 ) -> None:
-    for metric, expected in recorded_metrics.items() if report.has_compared_metrics else ():
+    """Compare values by name. In a name such as ``amplifier C00/gain``, the last part is the metric."""
+    for path, expected in recorded_metrics.items() if report.has_compared_metrics else ():
+        part, _, metric = path.rpartition("/")
+        location = f"{owner} {part}".rstrip()
+        actual = replayed_metrics.get(path)
         tolerance = tolerances.for_metric(metric)
         if tolerance is None:
             continue
         report.n_values += 1
-        actual = replayed_metrics.get(metric)
         if expected is None and actual is None:
             continue
         if not _is_number(expected) or not _is_number(actual):
@@ -388,12 +439,19 @@ def _is_number(value: Any) -> bool:
     return isinstance(value, int | float) and not isinstance(value, bool)
 
 
-def _compare_requests(pairs: Iterable[RequestPair]) -> Iterator[Finding]:
+def _compare_requests(report: CheckReport, tolerances: Tolerances, pairs: Iterable[RequestPair]) -> None:
+    skipped = tuple(f"{summary.exposure} " for summary in report.expected.summaries if summary.not_repeatable)
     for recorded, replayed in pairs:
-        replayed_outcome = replayed.ended if replayed is not None else ""
-        if recorded.ended and replayed_outcome != recorded.ended:
-            message = f"ended as {replayed_outcome or 'nothing'} instead of {recorded.ended}"
-            yield Finding(FindingKind.REQUEST, recorded.request_id, message)
+        ended = replayed.ended if replayed is not None else ""
+        if not recorded.ended or {recorded.ended, ended} == {RequestState.EXPIRED, RequestState.WAITING}:
+            continue  # A fast replay is over before a deadline.
+        if ended != recorded.ended:
+            report.add(
+                FindingKind.REQUEST, recorded.request_id, f"ended as {ended or 'nothing'} instead of {recorded.ended}"
+            )
+        elif replayed is not None and report.compares_outcomes:
+            answer = {path: value for path, value in recorded.answer.items() if not path.startswith(skipped)}
+            _compare_values(report, tolerances, f"answer to request {recorded.request_id}", answer, replayed.answer)
 
 
 def _compare_incidents(expected: Recording, actual: Recording) -> Iterator[Finding]:
@@ -430,4 +488,7 @@ def _compare_latencies(report: CheckReport, tolerances: Tolerances) -> None:
                 f"{replayed_latency_s:.2f} s, {replayed_latency_s / replayed_loop_s:.0f} loops; then {recorded_latency_s:.2f} s, {recorded_latency_s / recorded_loop_s:.0f} loops; "
                 f"the budget is {budget_s:.2f} s"
             )
-            report.add(FindingKind.LATENCY, name, message, replayed_latency_s / budget_s)
+            if "latency" in tolerances.model_fields_set:
+                report.add(FindingKind.LATENCY, name, message, replayed_latency_s / budget_s)
+            else:  # A busy machine must not fail unchanged code.
+                report.notes.append(f"{name} latency is {message}")

@@ -3,9 +3,10 @@
 ``replay/nights/stories/NAME.yaml`` is the story. ``replay/nights/NAME/`` has the recording without pixels, the
 expected results, and ``tolerances.yaml``. After an intended change of a story or of the results, run::
 
-    python -m replay.checking.golden_nights clean bad_flat
+    pytest tests/system/replay/test_nights.py --rapid-accept
 
-This plays the nights and rewrites their recordings and results. Review the diff before you commit it.
+This plays the nights and rewrites their recordings and results, as does ``python -m replay.checking.golden_nights``.
+Review the diff before you commit it.
 """
 
 import argparse
@@ -19,19 +20,18 @@ from pydantic import Field
 
 from rapid.base.text.validation_errors import read_model
 from rapid.documents import NoExtraFieldsModel
+from rapid.errors import RapidError
 from rapid.system.camera import load_and_register_camera
-from replay.checking.compare import Tolerances
+from replay.checking.expected_results import accept_replay
 from replay.playing.faults import AWAIT_KIND, Await, fault_event, parse_fault
 from replay.playing.system import replay_night
 from replay.recording.events import EVENT, NightEvent
-from replay.recording.files import read_recording, write_recording
+from replay.recording.files import NIGHTS
 from replay.recording.models import NightSystem, Recording
 from replay.simulated.plan import NightPlan
 from replay.simulated.recording_of_plan import recording_of_plan
 
-NIGHTS = Path(__file__).parents[1] / "nights"
 STORIES_DIR = NIGHTS / "stories"
-TOLERANCES_FILE = "tolerances.yaml"
 
 LIGHT_PIPELINES = """\
 pipelines:
@@ -42,7 +42,7 @@ pipelines:
 
 
 class Story(NoExtraFieldsModel):
-    """The YAML scenario of a test night: its simulation plan, system settings, extra events and tolerances."""
+    """The YAML scenario of a test night: its simulation plan, system settings and extra events."""
 
     title: str
     story: str = Field(description="What happens in the night, in prose.")
@@ -54,7 +54,6 @@ class Story(NoExtraFieldsModel):
         default_factory=list,
         description="Events other than raws: control changes, requests, exclusions, faults; with at_s, or before_exposure and after_raws.",
     )
-    tolerances: dict[str, Any] = Field(default_factory=dict)
 
 
 def story_names() -> list[str]:
@@ -104,25 +103,6 @@ def _parse_event(fields: dict[str, Any]) -> NightEvent:
     return EVENT.validate_python(fields)
 
 
-def remake(name: str) -> Recording:
-    """Play the current story of a night, and write the recording and its results."""
-    story = read_story(STORIES_DIR / f"{name}.yaml")
-    tolerances = Tolerances.model_validate(story.tolerances)
-    with tempfile.TemporaryDirectory(prefix="rapid-night-") as scratch:
-        folder = Path(scratch)
-        night = record_story(story, folder)
-        replayed = replay_night(night, folder / "system")
-    night.results, night.summaries = replayed.results, replayed.summaries
-    # Use the replayed events, because they record how each request ended, which is part of the expected results.
-    night.events = replayed.events
-    night = night.with_manifest(invariants=replayed.manifest.invariants, loop_s=replayed.manifest.loop_s)
-    write_recording(night, NIGHTS / name, overwrite=True)
-    (NIGHTS / name / TOLERANCES_FILE).write_text(
-        yaml.safe_dump(tolerances.model_dump(mode="json", exclude_unset=True), sort_keys=False), encoding="utf-8"
-    )
-    return read_recording(NIGHTS / name)
-
-
 def main() -> int:
     """Replay test nights and rewrite their recordings; exit with status 1 if one of them violates an invariant."""
     parser = argparse.ArgumentParser(
@@ -130,16 +110,15 @@ def main() -> int:
     )
     names = sorted(path.stem for path in STORIES_DIR.glob("*.yaml"))
     parser.add_argument("names", nargs="*", default=names, help=", ".join(names))
-    status = 0
     for name in parser.parse_args().names:
-        night = remake(name)
-        n_complete = sum(summary.is_complete for summary in night.summaries)
-        sys.stdout.write(f"{name}: {n_complete} of {len(night.summaries)} summaries complete\n")
-        for invariant, problems in night.manifest.invariants.items():
-            for problem in problems:
-                status = 1
-                sys.stdout.write(f"  {invariant}: {problem}\n")
-    return status
+        with tempfile.TemporaryDirectory(prefix="rapid-night-") as scratch:
+            night = record_story(read_story(STORIES_DIR / f"{name}.yaml"), Path(scratch))
+            try:
+                accept_replay(NIGHTS / name, replay_night(night, Path(scratch) / "system"))
+            except RapidError as error:
+                sys.stderr.write(f"{name}: {error}\n")
+                return 1
+    return 0
 
 
 if __name__ == "__main__":

@@ -7,7 +7,8 @@ from pathlib import Path
 from typing import Any
 
 from rapid.base.text.plurals import pluralize
-from replay.checking.compare import CheckReport, Finding, MetricDifferences
+from replay.checking.compare import CheckReport, MetricDifferences
+from replay.checking.findings import Finding, FindingKind
 from replay.recording.models import PixelKind
 
 MAX_JSON_FINDINGS = 1000
@@ -17,7 +18,6 @@ _PIXEL_DIFFERENCE_REASONS = {
     PixelKind.SEED: "a replay simulates new pixels, which differ from the original ones",
     PixelKind.BINNED: "only binned pixels were recorded",
     PixelKind.STAMPS: "only cutouts of the brightest sources were recorded",
-    PixelKind.RICE: "the replayed pixels differ from the recorded ones",
 }
 
 
@@ -29,7 +29,12 @@ def render_text(report: CheckReport, *, limit: int = 40) -> str:
     limit
         Maximum number of findings to list.
     """
-    lines = [_format_result_line(report), _describe_scope(report)]
+    lines = [_format_result_line(report), _describe_scope(report), *(f"note: {note}" for note in report.notes)]
+    if report.findings:
+        lines += ["", *(_finding_line(finding) for finding in _sort_findings(report.findings)[:limit])]
+        if len(report.findings) > limit:
+            lines.append(f"and {len(report.findings) - limit} more")
+        lines.append("")
     if report.invariants:
         lines.append(
             "invariants  "
@@ -44,14 +49,14 @@ def render_text(report: CheckReport, *, limit: int = 40) -> str:
             f"{difference.metric:36}{len(difference.expected):>8}{difference.n_outside:>9}{_format_excess(difference.worst):>17}"
             for difference in _worst_first(report.differences.values())[:12]
         ]
-    if report.findings:
-        lines += ["", *(_finding_line(finding) for finding in _sort_findings(report.findings)[:limit])]
-        if len(report.findings) > limit:
-            lines.append(f"and {len(report.findings) - limit} more")
     return "\n".join(lines)
 
 
 def _format_result_line(report: CheckReport) -> str:
+    if report.is_inconclusive:
+        return "no value could be compared"
+    if report.is_good and report.is_orchestration_only:
+        return "the orchestration matches the recording"
     if report.is_good:
         return "the replay matches the recording"
     counts = ", ".join(f"{n} {name}" for name, n in report.count().items())
@@ -63,8 +68,13 @@ def _describe_scope(report: CheckReport) -> str:
     exposures = {summary.exposure for summary in report.expected.summaries}
     title = f"{manifest.title}: " if manifest.title else ""
     values = f"{report.n_values} values compared"
-    if not report.has_compared_metrics:
-        values = f"no values compared: {_PIXEL_DIFFERENCE_REASONS[manifest.pixels]} (give tolerances with -t to compare them)"
+    if report.n_verdicts:
+        values = f"{pluralize(report.n_verdicts, 'verdict')} and {values}"
+    if report.is_orchestration_only:
+        values = "no values compared"
+    elif not report.has_compared_metrics:
+        reason = _PIXEL_DIFFERENCE_REASONS.get(manifest.pixels, "the replayed pixels differ from the recorded ones")
+        values = f"no values compared: {reason} (record the raws, give tolerances with -t, or use --orchestration-only)"
     if report.latencies and not report.can_compare_latencies:
         values += "; latencies not compared: the speed of the machine was not measured"
     if report.unused:
@@ -81,9 +91,10 @@ def _format_excess(value: float) -> str:
 
 
 def _sort_findings(findings: Iterable[Finding]) -> list[Finding]:
-    # Missing results first, then values, the worst first.
+    # Grades first, then other words and missing results, then values, the worst first.
+    kinds = list(FindingKind)
     return sorted(
-        findings, key=lambda finding: (finding.excess > 0, -finding.excess, finding.kind.value, finding.where)
+        findings, key=lambda finding: (finding.excess > 0, -finding.excess, kinds.index(finding.kind), finding.where)
     )
 
 
@@ -133,6 +144,7 @@ def render_html(report: CheckReport, *, title: str = "") -> str:
         report=report,
         title=title or f"Replay of {report.expected.manifest.title or report.expected.manifest.camera}",
         result=_format_result_line(report),
+        pictures={picture.exposure: picture.jpeg for picture in (*report.expected.pictures, *report.actual.pictures)},
         scope=_describe_scope(report),
         findings=_sort_findings(report.findings),
         differences=_worst_first(report.differences.values()),

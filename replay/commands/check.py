@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 EXIT_DIFFERENT = 1
 EXIT_UNUSABLE = 2
-"""Exit status if nothing could be compared: a file is not a recording, or the tolerances are not valid."""
+"""Exit status if nothing could be compared: a file is not valid, or the replay has other pixels."""
 
 ExpectedArgument = Annotated[Path, typer.Argument(help="The expected night: a recording with results.")]
 ActualArgument = Annotated[
@@ -32,20 +32,36 @@ def check(
     tolerances: TolerancesOption = None,
     report: Annotated[Path | None, typer.Option(help="Write a report with plots to this HTML file.")] = None,
     as_json: Annotated[bool, typer.Option("--json", help="Print as JSON.")] = False,
+    orchestration_only: Annotated[
+        bool,
+        typer.Option("--orchestration-only", help="Compare only what was processed and how it ended, and no values."),
+    ] = False,
+    accept: Annotated[
+        bool,
+        typer.Option(
+            "--accept", help="Print the differences, and then store the replay's results in the expected night."
+        ),
+    ] = False,
 ) -> None:
-    """Compare two recordings. The exit status is 1 if they differ.
+    """Compare two recordings. The exit status is 1 if they differ, and 2 if no value could be compared.
 
     Example: rapid replay check night.zip replayed.zip
     """
+    from replay.checking.expected_results import accept_replay
     from replay.checking.report import render_html, render_text
 
-    comparison = _compare(expected, found, tolerances)
+    comparison = _compare(expected, found, tolerances, orchestration_only=orchestration_only)
     if report is not None:
         _write(report, render_html(comparison))
     print(json.dumps(_serialize(comparison)) if as_json else render_text(comparison))
     if report is not None and not as_json:
         print(f"report    {report}")
-    if not comparison.is_good:
+    if accept:
+        accept_replay(expected, comparison.actual)
+        print(f"rapid: {expected} now has the results of {found}", file=sys.stderr)
+    elif comparison.is_inconclusive:
+        raise typer.Exit(EXIT_UNUSABLE)
+    elif not comparison.is_good:
         raise typer.Exit(EXIT_DIFFERENT)
 
 
@@ -65,17 +81,14 @@ def report(
     print(out)
 
 
-def _compare(expected: Path, actual: Path, tolerances: Path | None) -> "CheckReport":
-    from replay.checking.compare import compare_recordings as compare
-    from replay.checking.compare import load_tolerances
+def _compare(
+    expected: Path, actual: Path, tolerances: Path | None, *, orchestration_only: bool = False
+) -> "CheckReport":
+    from replay.checking.expected_results import check_replay
     from replay.recording.files import read_recording
 
     try:
-        # The test nights have tolerances beside their results.
-        bundled = expected / "tolerances.yaml"
-        path = tolerances or (bundled if bundled.is_file() else None)
-        loaded_tolerances = load_tolerances(path) if path is not None else None
-        return compare(read_recording(expected), read_recording(actual), loaded_tolerances)
+        return check_replay(expected, read_recording(actual), tolerances, orchestration_only=orchestration_only)
     except RapidError as error:
         print(f"rapid: {error.message}", file=sys.stderr)
         raise typer.Exit(EXIT_UNUSABLE) from error
@@ -92,9 +105,11 @@ def _write(path: Path, text: str) -> None:
 
 def _serialize(report: "CheckReport") -> dict[str, object]:
     return {
-        "is_good": report.is_good,
+        "is_good": report.is_good and not report.is_inconclusive,
         "has_numbers": report.has_compared_metrics,
         "n_values": report.n_values,
+        "n_verdicts": report.n_verdicts,
+        "notes": report.notes,
         "counts": report.count(),
         "invariants": report.invariants,
         "findings": [

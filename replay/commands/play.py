@@ -16,6 +16,7 @@ import typer
 from rapid.base.text.plain_text import get_raw_stdout
 from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError
+from replay.commands.record import warn_of_missing_inputs
 
 if TYPE_CHECKING:
     from replay.playing.clock import NightClock
@@ -79,6 +80,13 @@ def play(
         Path | None, typer.Option(help="YAML file with additional faults to inject; see docs/reference/files.md.")
     ] = None,
     control: Annotated[Path, typer.Option(help="Socket for `rapid replay ctl`.")] = DEFAULT_SOCKET,
+    archive: Annotated[
+        list[Path] | None,
+        typer.Option(
+            metavar="FOLDER",
+            help="Look below this folder for raws and calibs that are recorded by checksum; may be repeated.",
+        ),
+    ] = None,
 ) -> None:
     """Play a recorded night.
 
@@ -89,7 +97,8 @@ def play(
     from replay.recording.events import RawsEvent
     from replay.recording.files import read_recording
 
-    night = read_recording(recording)
+    night = read_recording(recording, archives=archive or ())
+    warn_of_missing_inputs(night)
     if faults is not None:
         from replay.playing.fault_files import load_faults
         from replay.playing.faults import with_faults
@@ -119,7 +128,10 @@ def play(
     if not to:
         raise ConfigurationError("to", "specify where raws go: --to DIR, --to s3://..., or --system DIR")
     from replay.playing.player import Player
+    from replay.recording.file_finder import FileFinder
 
+    if night.inputs is not None:
+        FileFinder(night).check([file for file in night.inputs.list_files() if file.name.startswith("raws/")])
     with _recorded_camera(night):
         night = _apply_faults(night)
         player = Player(
@@ -301,7 +313,7 @@ def _play_in_system(
     from replay.playing.clock import ClockState
     from replay.playing.control import ControlSocket, read_terminal_keys
     from replay.playing.system import replay_night
-    from replay.recording.files import write_recording
+    from replay.recording.files import write_replay
 
     state: dict[str, Any] = {}
 
@@ -322,9 +334,10 @@ def _play_in_system(
             max_gap_s=max_gap_s,
             options=options,
             on_step=report_progress,
+            is_load_test=out is None and math.isfinite(clock.rate),
         )
     if out is not None:
-        write_recording(replayed, out, overwrite=True)
+        write_replay(replayed, out)
     n_complete = sum(summary.is_complete for summary in replayed.summaries)
     print(f"{n_complete} of {len(replayed.summaries)} summaries complete")
     _print_incident(night, replayed)

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
-from rapid.base.text.plain_text import get_raw_stdout
+from rapid.base.text.plain_text import get_raw_stdout, one_line
 from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError
 from replay.commands.arguments import read_day
@@ -17,6 +17,7 @@ from replay.recording.models import PixelKind
 
 if TYPE_CHECKING:
     from rapid.definitions.camera.models import Camera
+    from rapid.stores.results.store import ResultsStore
     from rapid.system.settings import RoleSettings
     from replay.recording.models import Recording
     from replay.recording.recorder import CollectedNight
@@ -43,9 +44,11 @@ def record(
         float, typer.Option(min=0, help="End after this time without a new raw [s]; 0 for never.")
     ] = 0.0,
     pixels: Annotated[
-        PixelKind,
-        typer.Option(help="How to store the pixels. With `seed`, they are not stored, and a replay simulates them."),
-    ] = PixelKind.SEED,
+        PixelKind | None,
+        typer.Option(
+            help="How to store the raws. By default `original`, above 2 GB `checksum`, and `seed` if they were simulated."
+        ),
+    ] = None,
     binning: Annotated[int, typer.Option(min=2, max=64, help="Binning factor, with --pixels binned.")] = 8,
     no_results: Annotated[bool, typer.Option("--no-results", help="Do not record the results.")] = False,
     title: Annotated[str, typer.Option(help="Title of the recording.")] = "",
@@ -55,15 +58,19 @@ def record(
 
     Example: rapid replay record --from-results 20261120 --raws night/raws --data data --out n.zip
     """
-    from rapid.definitions.camera.store import portable_definition
+    from rapid.definitions.fwhm_limit import read_fwhm_limit
     from rapid.stores.results.location import check_database_exists
     from rapid.stores.results.store import open_results
     from rapid.system.camera import load_and_register_camera
+    from rapid.system.running_system import recall_requirements
     from rapid.system.settings import make_settings
-    from replay.recording.recorder import Recorder, read_stored_arrivals, save_recording
+    from replay.recording.complete_night import save_complete_night
+    from replay.recording.recorder import Recorder, read_stored_arrivals
 
     overrides = {"camera": camera, "redis_url": redis, "data": data, "results_url": results, "raws": raws}
     settings = make_settings(inherit_from_running_system=True, uses_camera=True, **overrides)
+    requirements = settings.requirements or recall_requirements(settings.data)
+    settings = settings.model_copy(update={"requirements": requirements, "max_fwhm_arcsec": read_fwhm_limit()})
     if settings.results_url:
         check_database_exists(settings.results_url)
     if not settings.raws:
@@ -80,12 +87,14 @@ def record(
     else:
         notes = asyncio.run(_record_live(settings, camera_definition, day_obs=day_obs, idle_s=until_idle))
     with closing(open_results(settings.results)) as store:
+        _match_results(notes, store, camera_definition, settings.raws)
         recorder = Recorder(camera_definition, store)
         recording = recorder.record(notes, truth=truth or find_truth_folder(settings.raws), title=title or out.stem)
         if no_results:
             recording.results, recording.summaries = [], []
-        recording = recording.with_manifest(camera_yaml=portable_definition(settings.camera))
-        save_recording(recording, notes, camera_definition, out, pixels=pixels, binning=binning, overwrite=overwrite)
+        recording = save_complete_night(
+            recording, notes, store, settings, out, pixels=pixels, binning=binning, overwrite=overwrite
+        )
     size = (
         out.stat().st_size if out.is_file() else sum(path.stat().st_size for path in out.rglob("*") if path.is_file())
     )
@@ -93,10 +102,39 @@ def record(
         f"{out}: {pluralize(len(recording.exposures), 'exposure')}, {pluralize(recording.n_raws, 'raw')}, {len(recording.results)} tables of results, "
         f"{recording.manifest.duration_s:.0f} s, {size / 1000:.0f} kB"
     )
+    if recording.manifest.pixels is PixelKind.CHECKSUM:
+        print("It has only the checksums of raws and calibs. If they have moved, play it with --archive FOLDER")
+    if not recording.manifest.is_exact:
+        print("rapid: a replay will have other pixels, so that no value can be compared", file=sys.stderr)
+    warn_of_missing_inputs(recording)
     if not no_results and (unfinished := _find_unfinished_exposures(recording)):
         print(
             f"rapid: {len(unfinished)} of them had no complete summary: {', '.join(map(str, unfinished[:5]))}"
             f"{' ...' if len(unfinished) > 5 else ''}. If the night continues, record it again later",
+            file=sys.stderr,
+        )
+
+
+def warn_of_missing_inputs(recording: "Recording") -> None:
+    """Print the inputs that could not be recorded."""
+    for name in recording.inputs.not_recorded if recording.inputs else ():
+        print(f"rapid: results may differ, because the recording lacks {one_line(name)}", file=sys.stderr)
+
+
+def _match_results(collected: "CollectedNight", results: "ResultsStore", camera: "Camera", raws: str) -> None:
+    """Correct the collected raws with the results of their nights, and report the raws that are gone."""
+    from rapid.definitions.exposure.ids import exposure_id_to_day_obs
+    from rapid.outside.arrival.raw_locator import RawLocator
+    from replay.recording.measured_raws import match_measured_raws, order_backlog
+
+    summaries = []
+    for day_obs in {exposure_id_to_day_obs(raw.exposure) for raw in collected.raws}:
+        summaries += results.summaries(camera.name, day_obs=day_obs, limit=None)
+    gone = match_measured_raws(collected, summaries, RawLocator.for_role(camera, results, raws))
+    order_backlog(collected, summaries)
+    if gone:
+        print(
+            f"rapid: {pluralize(len(gone), 'measured raw')} cannot be found, such as {one_line(gone[0])}",
             file=sys.stderr,
         )
 

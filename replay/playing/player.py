@@ -145,6 +145,8 @@ class Player:
         Number of raws rendered in parallel.
     before_exposure
         Called with the exposure id before its first raw. It may block, so that the system is not overloaded.
+    before_step
+        Called with each step when it is due. It may block too.
     on_fault
         Called with each fault that is part of the night.
     on_step
@@ -166,6 +168,7 @@ class Player:
         n_threads: int = 1,
         compress: bool = True,
         before_exposure: Callable[[int], None] = lambda _exposure: None,
+        before_step: Callable[[Step], None] = lambda _step: None,
         on_fault: Callable[[FaultEvent], None] = lambda _fault: None,
         on_step: Callable[[PlayProgress], None] = lambda _progress: None,
         restore_rate: bool = True,
@@ -183,6 +186,8 @@ class Player:
         self._compress = compress
         self._detectors_by_name = recording.camera().by_name
         self._may_begin = before_exposure
+        self._before_step = before_step
+        self._shared_files: set[str] = set()
         self._on_fault = on_fault
         self._on_step = on_step
         self._restore_rate = restore_rate
@@ -210,6 +215,7 @@ class Player:
                     if n_rounds:
                         self.clock.seek(0.0)
                         self._begun_exposures.clear()
+                        self._shared_files.clear()
                     n_rounds += 1
                     self.progress.n_loops = n_rounds
                     self.progress.n_done = 0
@@ -247,6 +253,7 @@ class Player:
                     index = self._find_first_step_from(wait_result.seek_target_s)
                     _cancel_pending(pending)
                     continue
+                self._before_step(step)
                 self._play_step(step, pending)
                 self.progress.late_s = max(self.progress.late_s, self.clock.late_s(step.at_s))
                 index += 1
@@ -323,9 +330,12 @@ class Player:
         exposure = step.exposure or 0
         self._begin_exposure(exposure)
         # Record the delivery before it happens, so that the checks know of every raw that the system can have seen.
-        delivery = Delivery.of(raw.key, raw.data, is_whole=raw.is_whole)
+        delivery = Delivery.of(raw.key, raw.data, is_whole=raw.is_whole, sha256=raw.sha256)
         self.delivered.add(exposure, self._detectors_by_name[step.detector].id, delivery)
-        self._target.put(raw.key, raw.data)
+        if raw.key not in self._shared_files:
+            self._target.put(raw.key, raw.data)
+        if raw.is_shared:
+            self._shared_files.add(raw.key)
         self.progress.n_raws += 1
 
 

@@ -4,7 +4,7 @@ import contextlib
 import math
 import os
 import time
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from pathlib import Path
@@ -12,6 +12,7 @@ from typing import Any, Self
 
 from rapid.board.control.store import ControlStore
 from rapid.board.dispatch.board import JobQueue
+from rapid.board.requests.models import RequestRecord
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -32,22 +33,28 @@ from replay.checking.invariants import (
 from replay.checking.products import PLOT_TIMEOUT_S, Interruption
 from replay.playing.board_events import QueueEventFollower
 from replay.playing.bucket_proxy import make_bucket_proxy
-from replay.playing.clock import NightClock
+from replay.playing.calib_builds import CalibBuilds
+from replay.playing.clock import ClockState, NightClock
 from replay.playing.direct_source import DirectSource, HeadThread
 from replay.playing.exposure_limit import ExposureLimit
 from replay.playing.fault_check import check_exposures, validate_fault_targets
 from replay.playing.faults import FullDisk, Kill, ProcessFault, apply_raw_faults, is_power_cut
 from replay.playing.inject_faults import FaultInjector
 from replay.playing.machine_speed import measure_benchmark_s
+from replay.playing.pacing import Pacer, list_answered_requests, switch_off_shedding
 from replay.playing.player import Player, PlayProgress
+from replay.playing.recorded_site import check_installation, restore_site
 from replay.playing.targets import BucketTarget, DirectoryTarget, RawTarget, SystemTarget
+from replay.recording.answers import condense_answer
 from replay.recording.delivered import DeliveryLog
-from replay.recording.events import FaultEvent, RequestEvent
+from replay.recording.events import FaultEvent, NightEvent, RequestEvent
+from replay.recording.file_finder import FileFinder
 from replay.recording.files import MANIFEST_FILE
 from replay.recording.incident import describe_replayed_incident
 from replay.recording.models import NightSystem, Recording
 from replay.recording.outcome import read_outcome
 from replay.recording.settings_of_night import use_night_pipelines
+from replay.recording.shown_results import add_shown_results
 
 MAX_EXPOSURES_IN_PROGRESS = 3
 """Maximum number of exposures in progress when a night is played as fast as possible."""
@@ -145,9 +152,10 @@ class ReplaySystem:
         self.settings: RoleSettings = make_settings(
             inherit_from_running_system=False, uses_camera=True, **(defaults | dict(self.options.settings or {}))
         )
+        role_settings = self.settings.model_copy(update={"build_calibs": False})  # see `replay.playing.calib_builds`
         self.supervisor = Supervisor(
             # The metrics port belongs to the head.
-            self.settings.model_copy(update={"metrics_port": 0}) if self.options.has_in_process_head else self.settings,
+            role_settings.model_copy(update={"metrics_port": 0}) if self.options.has_in_process_head else role_settings,
             n_workers=self.options.n_workers or 1,
             n_heads=0 if self.options.has_in_process_head else self.options.n_heads or 1,
             n_gathers=self.options.n_gathers or 1,
@@ -162,6 +170,7 @@ class ReplaySystem:
         self.interruptions: list[Interruption] = []
         """Interruptions of gathers, which can leave plots that no summary refers to."""
         self.supervisor.on_restart = self._record_restart
+        self.builds: CalibBuilds | None = None
         self.history = JobHistory()
         self._loop_times_s: list[float] = []
 
@@ -184,6 +193,11 @@ class ReplaySystem:
             )
             self.follower.start()
             stack.callback(self.follower.stop)
+            if self.settings.build_calibs:
+                self.builds = CalibBuilds(
+                    self.supervisor.redis_url, self.camera, self.results, outage_s=MAX_BROKER_OUTAGE_S
+                )
+                stack.callback(self.builds.close)
             if self._direct_source is not None:
                 self._head = stack.enter_context(self._make_head(self._direct_source))
             self._cleanup = stack.pop_all()
@@ -197,15 +211,11 @@ class ReplaySystem:
         overrides = {
             "redis_url": self.supervisor.redis_url,
             "rubintv": False,
+            "build_calibs": False,
             "metrics_host": self.settings.metrics_host or LOOPBACK,
         }
         settings = self.settings.model_copy(update=overrides)
         return HeadThread(lambda stop: run_head(settings, stop, source=source))
-
-    @property
-    def system_target(self) -> SystemTarget:
-        """Receives control changes, requests, exclusions and the speed of the clock."""
-        return SystemTarget(self.camera, self.board, control=self.control, results=self.results)
 
     @property
     def target(self) -> RawTarget:
@@ -278,21 +288,33 @@ class ReplaySystem:
         return until_s
 
     def wait_until_settled(
-        self, delivered: DeliveryLog, system_target: SystemTarget, *, stall_s: float = STALL_S
+        self,
+        delivered: DeliveryLog,
+        system_target: SystemTarget,
+        *,
+        stall_s: float = STALL_S,
+        answered: Container[str] = (),
     ) -> list[str]:
-        """Wait until everything is finished. If progress stalls, return what is still unfinished."""
+        """Wait until nothing is due. If progress stalls, return what is still unfinished.
+
+        ``answered`` has the recorded ids of requests that must end, even if they wait for exposures.
+        """
         state_checker = self.state_checker(delivered)
 
         def find_unfinished() -> Iterator[str]:
-            yield from system_target.find_unfinished()
+            # Work is looked for in the order in which it causes other work, so that none slips through.
+            if self.board.status().running:
+                yield "jobs are running"  # This saves the slower checks.
             yield from state_checker.find_unfinished()
+            yield from system_target.find_unfinished(answered)
             yield from find_pending_afterburners(
                 self.board, self.results, self.camera, default_pipeline_registry().pipelines
             )
+            yield from state_checker.find_unfinished()
 
         if self._wait(lambda: not any(find_unfinished()), timeout_s=None, stall_s=stall_s):
             return []
-        return truncate_problems(find_unfinished())
+        return truncate_problems(dict.fromkeys(find_unfinished()))
 
     def _wait(self, condition: Callable[[], bool], *, timeout_s: float | None, stall_s: float | None = None) -> bool:
         """Wait for a condition, checking it after every queue event and every second."""
@@ -317,6 +339,8 @@ class ReplaySystem:
     ) -> Recording:
         """Return the recording with the results of this system."""
         self._loop_times_s.append(measure_benchmark_s())
+        if len(self.history.redone) <= self.board.status().counters.get("results_replaced", 0):
+            self.history.redone.clear()  # These jobs ran again on purpose, as after a late calib.
         tables, summaries = read_outcome(
             self.results, self.camera.name, delivered.raws, last_raw_s=delivered.last_raw_s
         )
@@ -337,6 +361,7 @@ class ReplaySystem:
             # Use the slower of the two measurements, because other work on the machine also affects the latencies.
             loop_s=max(self._loop_times_s),
             invariants=violations,
+            is_exact=True,  # Another replay has the same pixels as this one.
             settings={
                 name: value
                 for name, value in self.settings.model_dump(mode="json").items()
@@ -348,15 +373,17 @@ class ReplaySystem:
             replayed = describe_replayed_incident(incident, self.camera.name, self.results, delivered, run=run)
             result = result.with_manifest(incident=replayed.model_dump())
         result.results, result.summaries = tables, summaries
-        result.events = [
-            event.model_copy(
-                update={"ended": requests[event.request_id].state.value, "run": requests[event.request_id].run}
-            )
-            if isinstance(event, RequestEvent) and event.request_id in requests
-            else event
-            for event in recording.events
-        ]
-        return result
+        result.events = [_with_answer(event, requests) for event in recording.events]
+        return add_shown_results(result, self.results, self.settings)
+
+
+def _with_answer(event: NightEvent, requests: Mapping[str, RequestRecord]) -> NightEvent:
+    if not isinstance(event, RequestEvent):
+        return event
+    record = requests.get(event.request_id)
+    if record is None:
+        return event.model_copy(update={"ended": "", "run": "", "answer": {}})
+    return event.model_copy(update={"ended": record.state.value, "run": record.run, "answer": condense_answer(record)})
 
 
 def replay_night(
@@ -372,6 +399,7 @@ def replay_night(
     on_step: Callable[[PlayProgress], None] = lambda _progress: None,
     wrap_target: Callable[["ReplaySystem", RawTarget], RawTarget] = lambda _system, target: target,
     clock: NightClock | None = None,
+    is_load_test: bool = False,
 ) -> Recording:
     """Play a recording with its faults through a system of its own, and return the results as a recording.
 
@@ -391,37 +419,64 @@ def replay_night(
         Function that wraps the target of the raws.
     clock
         A clock with which the caller can pause or seek; by default, a new one with the speed ``rate``.
+    is_load_test
+        Whether the system must keep up with the night's speed, as in an incident or a night with faults. Otherwise the
+        night waits for the system, so that the results are the same at any speed.
 
     Raises
     ------
     ConfigurationError
-        Raised if the folder is not empty, or the night's faults or pipelines are not valid.
+        Raised if the folder is not empty, an input is missing, or the night's faults or pipelines are not valid.
     StoreError
         Raised if the system does not start.
     """
     if folder.exists() and any(folder.iterdir()):
         raise ConfigurationError("folder", f"{folder} is not empty")
     night_clock = clock or NightClock(rate)
+    finder = FileFinder(recording)
+    if recording.inputs is not None:
+        finder.check(recording.inputs.list_files())
+
     folder.mkdir(parents=True, exist_ok=True)
     camera = camera_file(recording, folder)
     load_and_register_camera(camera)
     check_exposures(recording)
     night = apply_raw_faults(recording)
     options = (options or SystemOptions()).with_defaults_from(recording.manifest.system)
+    has_faults = any(isinstance(event, FaultEvent) for event in recording.events)
+    is_paced = not (is_load_test or has_faults or recording.manifest.incident)
+
     with contextlib.ExitStack() as stack:
         stack.enter_context(use_night_pipelines(recording, folder))
+        if recording.inputs is not None:
+            check_installation(recording)
+            site_settings = restore_site(recording.inputs, finder, folder.absolute())
+            options = replace(options, settings=site_settings | dict(options.settings or {}))
         system = ReplaySystem(folder, camera, options)
         validate_fault_targets(night, system.supervisor.role_names, has_bucket=system.bucket_proxy is not None)
         stack.enter_context(system)
         system.wait_until_up()
-        system_target = system.system_target
+
+        system_target = SystemTarget(
+            system.camera, system.board, control=system.control, results=system.results, follows_speed=not is_paced
+        )
+        if is_paced:
+            switch_off_shedding(night, system_target)
+        pacer = Pacer(
+            night,
+            system_target,
+            system.results,
+            builds=system.builds,
+            find_stalled=lambda: system.wait_until_settled(player.delivered, system_target, stall_s=stall_s),
+            waits_for_events=is_paced,
+        )
         exposure_limit = ExposureLimit(
             system.follower, night, max_open=max_open or recording.manifest.system.max_open, stall_s=stall_s
         )
         injector = FaultInjector(
             system.supervisor, system.board, system.follower, bucket=system.bucket_proxy, condition_timeout_s=stall_s
         )
-        player = Player(
+        player: Player = Player(
             night,
             wrap_target(system, system.target),
             night_clock,
@@ -430,7 +485,8 @@ def replay_night(
             max_gap_s=max_gap_s,
             n_threads=max((os.cpu_count() or 2) // 2, 1),
             compress=False,
-            before_exposure=exposure_limit if not math.isfinite(night_clock.rate) else lambda _exposure: None,
+            before_exposure=exposure_limit if is_paced or math.isinf(night_clock.rate) else lambda _exposure: None,
+            before_step=pacer.before_step,
             on_fault=injector,
             on_step=on_step,
             # Keep the night's speed, so that the timeouts of the last exposures also expire at that speed.
@@ -441,7 +497,12 @@ def replay_night(
         finally:
             injector.finish()
         system.record_faults(injector.injected)
-        unfinished = system.wait_until_settled(delivered, system_target, stall_s=stall_s)
+
+        pacer.finish()
+        answered = set() if night_clock.state is ClockState.STOPPED else list_answered_requests(night)
+        unfinished = pacer.stalled or system.wait_until_settled(
+            delivered, system_target, stall_s=stall_s, answered=answered
+        )
         result = system.outcome(recording, delivered, system_target=system_target)
         problems = [*player.progress.problems, *injector.problems, *unfinished]
         if problems:

@@ -8,7 +8,7 @@ import json
 import threading
 import time
 import urllib.request
-from collections.abc import Iterator, Mapping
+from collections.abc import Container, Iterator, Mapping
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any, Protocol
@@ -140,6 +140,8 @@ class SystemTarget:
     ----------
     results
         The results store, which has the exclusions; without it none are played.
+    follows_speed
+        Whether the system's clock runs as fast as the night. If not, its timeouts keep their real lengths.
     """
 
     def __init__(
@@ -149,8 +151,11 @@ class SystemTarget:
         *,
         control: ControlStore | None = None,
         results: ResultsStore | None = None,
+        follows_speed: bool = True,
     ) -> None:
         self._camera = camera
+        self._follows_speed = follows_speed
+        self._ended: dict[str, RequestRecord] = {}
         self._board = board
         self._control = control
         self._requests = RequestQueue(board.connection, camera.name)
@@ -160,7 +165,8 @@ class SystemTarget:
 
     def set_rate(self, rate: float) -> None:
         """Let the system's clock run as fast as the night; 0 stops it."""
-        self._board.set_clock_rate(rate)
+        if self._follows_speed:
+            self._board.set_clock_rate(rate)
 
     def change_control(self, event: ControlEvent) -> None:
         """Change the control state."""
@@ -228,16 +234,25 @@ class SystemTarget:
         except ExcludedAlreadyError:
             return  # the exclusion remains from an earlier round of the same night
 
-    def find_unfinished(self) -> Iterator[str]:
-        """Yield the requests that have not ended, except those that wait for exposures and may never end."""
-        for recorded_id, record in self.get_replayed_requests().items():
-            if not (record.state.is_final or record.state is RequestState.WAITING):
+    def find_unfinished(self, answered: Container[str] = ()) -> Iterator[str]:
+        """Yield the requests that have not ended.
+
+        One that waits for exposures may never end, and counts only if its recorded id is in ``answered``.
+        """
+        for recorded_id, record in self.read_open_requests().items():
+            if record.state is not RequestState.WAITING or recorded_id in answered:
                 yield f"request {recorded_id} is {record.state.value}"
+
+    def read_open_requests(self) -> dict[str, RequestRecord]:
+        """Return the replayed requests that have not ended, by their recorded ids."""
+        return {name: record for name, record in self.get_replayed_requests().items() if not record.state.is_final}
 
     def get_replayed_requests(self) -> Mapping[str, RequestRecord]:
         """Return the replayed requests by their recorded ids, without those that have expired from the job queue."""
         records: dict[str, RequestRecord] = {}
         for recorded_id, replayed_id in self.tickets.items():
             with contextlib.suppress(NotFoundError):
-                records[recorded_id] = self._requests.read(replayed_id)
+                records[recorded_id] = self._ended.get(replayed_id) or self._requests.read(replayed_id)
+                if records[recorded_id].state.is_final:
+                    self._ended[replayed_id] = records[recorded_id]
         return records

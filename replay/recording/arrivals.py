@@ -68,7 +68,7 @@ def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> I
     if is_s3_uri(url):
         yield from _list_bucket(url, camera, day_obs)
         return
-    root = url_to_path(url)
+    root = url_to_path(url).absolute()
     for folder, folders, names in os.walk(root):
         folders[:] = sorted(name for name in folders if not is_ignored_folder(name))
         for name in sorted(names):
@@ -83,7 +83,8 @@ def list_raw_store(url: str, *, camera: Camera, day_obs: int | None = None) -> I
             if kind is FileKind.EXPECTED_SENSORS:
                 yield from _make_recorded_sidecar(str(path), snapshot.sensors or frozenset(), at_s)
             elif snapshot.header is not None:
-                yield _make_recorded_raw(str(path), snapshot.header.info, snapshot.header.header, at_s)
+                for part in snapshot.header.parts or [snapshot.header]:
+                    yield _make_recorded_raw(part.uri, part.info, part.header, at_s)
             elif snapshot.problem is not None:
                 yield from _make_damaged_raw(str(path), snapshot.problem.code, at_s)
 

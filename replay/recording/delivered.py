@@ -25,9 +25,9 @@ class Delivery:
     at_s: float = 0.0
 
     @classmethod
-    def of(cls, key: str, data: bytes, *, is_whole: bool = True) -> "Delivery":
-        """Describe a raw that is delivered now."""
-        return cls(key, hashlib.sha256(data).hexdigest(), is_whole, datetime.now(UTC).timestamp())
+    def of(cls, key: str, data: bytes, *, is_whole: bool = True, sha256: str = "") -> "Delivery":
+        """Describe a raw that is delivered now. Its checksum is that of the data, unless one is given."""
+        return cls(key, sha256 or hashlib.sha256(data).hexdigest(), is_whole, datetime.now(UTC).timestamp())
 
 
 @dataclass

@@ -64,6 +64,7 @@ class RequestEvent(_Event):
     door: str = Field(default="", description="The interface through which the request was submitted.")
     ended: str = Field(default="", description="Final state of the request, which a replay is compared with.")
     run: str = Field(default="", description="Run of its results; each replay has another one.")
+    answer: dict[str, Scalar] = Field(default_factory=dict, description="The values of its answer, by their paths.")
 
 
 class CancelEvent(_Event):

@@ -1,6 +1,6 @@
 """The files of a recorded night: its events and its results.
 
-A recording is a folder, or a ``.zip`` with the same files. All of them except the pixels are text:
+A recording is a folder, or a ``.zip`` with the same files. All of them except the last two are text:
 
 =====================  =============================================================================
 ``recording.json``     format, version, camera, seed, how pixels are kept: `Manifest`
@@ -9,13 +9,18 @@ A recording is a folder, or a ``.zip`` with the same files. All of them except t
 ``exposures.jsonl``    parameters of the exposures, as in a plan; pixels are made from them and the seed
 ``results.jsonl``      results to compare with: a table of detectors for each exposure and pipeline
 ``summaries.jsonl``    newest summary of each exposure and pipeline
-``pixels/KEY``         raws, if they were kept
+``outcome.json``       alerts and calibs
+``pictures.jsonl``     a small picture of each exposure
+``inputs.json``        the site's settings, calibs and learned values: `replay.recording.input_models`
+``files/SHA256``       the files that ``inputs.json`` names, if they were kept
+``pixels/KEY``         raws that were binned, cut out or compressed
 =====================  =============================================================================
 
 The files are validated with pydantic. A recording with a newer format version is refused.
 """
 
 import io
+import itertools
 import json
 import shutil
 import zipfile
@@ -23,7 +28,7 @@ import zlib
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from pydantic import BaseModel, ValidationError
 
@@ -31,13 +36,24 @@ from rapid.base.text.json_text import describe_json_error, load_json
 from rapid.base.text.validation_errors import format_first_error
 from rapid.errors import ConfigurationError
 from replay.recording.events import EVENT
-from replay.recording.models import FORMAT, VERSION, Manifest, RecordedSummary, Recording, ResultTable
+from replay.recording.input_models import NightInputs
+from replay.recording.models import (
+    FORMAT,
+    VERSION,
+    Manifest,
+    NightOutcome,
+    Picture,
+    RecordedSummary,
+    Recording,
+    ResultTable,
+)
 from replay.simulated.headers import NightHeaders
 from replay.simulated.plan import PlannedExposure
 
 MANIFEST_FILE = "recording.json"
 NIGHTS = Path(__file__).parents[1] / "nights"
 PIXELS_FOLDER = "pixels"
+FILES_FOLDER = "files"
 RECORDING_FILES = {
     MANIFEST_FILE,
     "events.jsonl",
@@ -45,6 +61,10 @@ RECORDING_FILES = {
     "exposures.jsonl",
     "results.jsonl",
     "summaries.jsonl",
+    "outcome.json",
+    "pictures.jsonl",
+    "inputs.json",
+    FILES_FOLDER,
     PIXELS_FOLDER,
 }
 """Files of a recording in its folder."""
@@ -57,6 +77,8 @@ MAX_EXPANSION, ALWAYS_ALLOWED_BYTES = 100, 1 << 24
 
 MAX_LINES, MAX_LINE_BYTES = 2_000_000, 1 << 24
 """A night of LSSTCam has 200 000 raws; the longest line has the results of one exposure."""
+
+ModelT = TypeVar("ModelT", bound=BaseModel)
 
 
 def _check_size(name: str, size_bytes: int, limit: int = MAX_FILE_BYTES, advice: str = "") -> None:
@@ -74,6 +96,9 @@ class _FolderReader:
             return None
         _check_size(name, path.stat().st_size)
         return path.read_bytes()
+
+    def list_names(self) -> list[str]:
+        return sorted(str(path.relative_to(self._root)) for path in self._root.rglob("*") if path.is_file())
 
     def close(self) -> None:
         """Do nothing, because no file is kept open."""
@@ -104,11 +129,14 @@ class _ZipReader:
         except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError) as error:
             raise ConfigurationError("recording", f"{name} cannot be unpacked: {error}") from error
 
+    def list_names(self) -> list[str]:
+        return [name for name in self._zip.namelist() if ".." not in name.split("/") and not name.endswith("/")]
+
     def close(self) -> None:
         self._zip.close()
 
 
-def _resolve_packaged(path: Path) -> Path:
+def resolve_packaged(path: Path) -> Path:
     """Resolve the name or checkout path of a packaged night. Any other path is returned unchanged."""
     packaged = NIGHTS / path.name
     is_packaged_name = path.parts[:-1] in {(), ("replay", "nights")}
@@ -116,7 +144,7 @@ def _resolve_packaged(path: Path) -> Path:
 
 
 def _open(path: Path) -> _FolderReader | _ZipReader:
-    path = _resolve_packaged(path)
+    path = resolve_packaged(path)
     if path.is_dir():
         return _FolderReader(path)
     try:
@@ -168,8 +196,16 @@ def _parse_lines(files: _FolderReader | _ZipReader, name: str, read: Callable[[s
             raise ConfigurationError(name, f"line {number}: {format_first_error(error)}") from error
 
 
-def read_recording(path: Path) -> Recording:
-    """Read a recording, a folder or a zip file.
+def _parse_document(files: _FolderReader | _ZipReader, name: str, model: type[ModelT]) -> ModelT | None:
+    data = files.read(name)
+    try:
+        return None if data is None else model.model_validate_json(data.decode("utf-8-sig", "replace"))
+    except ValidationError as error:
+        raise ConfigurationError(name, format_first_error(error)) from error
+
+
+def read_recording(path: Path, *, archives: Iterable[Path] = ()) -> Recording:
+    """Read a recording, a folder or a zip file. ``archives`` are folders with the files that it does not contain.
 
     Raises
     ------
@@ -188,15 +224,32 @@ def read_recording(path: Path) -> Recording:
             results=list(_parse_lines(files, "results.jsonl", ResultTable.model_validate_json)),
             summaries=list(_parse_lines(files, "summaries.jsonl", RecordedSummary.model_validate_json)),
             source=path,
+            inputs=_parse_document(files, "inputs.json", NightInputs),
+            outcome=_parse_document(files, "outcome.json", NightOutcome),
+            pictures=list(_parse_lines(files, "pictures.jsonl", Picture.model_validate_json)),
+            archives=tuple(archives),
         )
 
 
 def read_pixels(recording: Recording, key: str) -> bytes | None:
     """Return a file of the recording's pixels; None if it does not exist."""
+    return read_member(recording, f"{PIXELS_FOLDER}/{key}")
+
+
+def read_member(recording: Recording, name: str) -> bytes | None:
+    """Return a file of the recording; None if it does not exist."""
     if recording.source is None:
         return None
     with closing(_open(recording.source)) as files:
-        return files.read(f"{PIXELS_FOLDER}/{key}")
+        return files.read(name)
+
+
+def read_members(source: Path, folder: str) -> Iterator[tuple[str, bytes]]:
+    """Yield the key and the content of each file in a recording's `PIXELS_FOLDER` or `FILES_FOLDER`."""
+    with closing(_open(source)) as files:
+        for name in files.list_names():
+            if name.startswith(f"{folder}/"):
+                yield name.removeprefix(f"{folder}/"), files.read(name) or b""
 
 
 def _serialize(recording: Recording) -> Iterator[tuple[str, str]]:
@@ -225,10 +278,21 @@ def _serialize(recording: Recording) -> Iterator[tuple[str, str]]:
         yield "results.jsonl", lines(recording.results)
     if recording.summaries:
         yield "summaries.jsonl", lines(recording.summaries)
+    if recording.pictures:
+        yield "pictures.jsonl", lines(recording.pictures)
+    if recording.outcome is not None:
+        yield "outcome.json", recording.outcome.model_dump_json(indent=1) + "\n"
+    if recording.inputs is not None:
+        yield "inputs.json", lines([recording.inputs])
 
 
 def write_recording(
-    recording: Recording, path: Path, *, pixels: Iterable[tuple[str, bytes]] = (), overwrite: bool = False
+    recording: Recording,
+    path: Path,
+    *,
+    pixels: Iterable[tuple[str, bytes]] = (),
+    files: Iterable[tuple[str, bytes]] = (),
+    overwrite: bool = False,
 ) -> None:
     """Write a recording: as a zip file if its name ends so, otherwise as a folder.
 
@@ -236,6 +300,8 @@ def write_recording(
     ----------
     pixels
         Keys and bytes of the raws to keep.
+    files
+        Checksums and bytes of the input files to keep.
     overwrite
         Replace an existing recording; other files are never changed.
 
@@ -244,13 +310,32 @@ def write_recording(
     ConfigurationError
         Raised if the path already exists, or cannot be written.
     """
+    members = itertools.chain(
+        ((name, text.encode()) for name, text in _serialize(recording)),
+        ((f"{PIXELS_FOLDER}/{key}", data) for key, data in pixels),
+        ((f"{FILES_FOLDER}/{checksum}", data) for checksum, data in files),
+    )
     try:
-        _write(recording, path, pixels, overwrite=overwrite)
+        _write(path, members, overwrite=overwrite)
     except OSError as error:
         raise ConfigurationError("recording", f"{path} cannot be written: {error.strerror}") from error
 
 
-def _write(recording: Recording, path: Path, pixels: Iterable[tuple[str, bytes]], *, overwrite: bool) -> None:
+def write_replay(replayed: Recording, path: Path) -> None:
+    """Write the results of a replay. Its raws and input files are not copied, unless it replaces its own recording."""
+    if replayed.source is not None and replayed.source.resolve() == path.resolve() and path.exists():
+        replace_results(path, replayed)
+    else:
+        write_recording(replayed, path, overwrite=True)
+
+
+def replace_results(path: Path, replayed: Recording) -> None:
+    """Replace a recording with its replay, and keep its raws and input files."""
+    pixels = read_members(path, PIXELS_FOLDER)
+    write_recording(replayed, path, pixels=pixels, files=read_members(path, FILES_FOLDER), overwrite=True)
+
+
+def _write(path: Path, members: Iterable[tuple[str, bytes]], *, overwrite: bool) -> None:
     if path.exists() and (not path.is_dir() or any(path.iterdir())):
         is_recording = path.suffix == ".zip" or (path / MANIFEST_FILE).exists()
         if not overwrite or not is_recording:
@@ -261,9 +346,9 @@ def _write(recording: Recording, path: Path, pixels: Iterable[tuple[str, bytes]]
         shutil.rmtree(leftover) if leftover.is_dir() else leftover.unlink()
     temporary.parent.mkdir(parents=True, exist_ok=True)
     if path.suffix == ".zip":
-        _write_zip(recording, temporary, pixels)
+        _write_zip(temporary, members)
     else:
-        for name, data in _iter_file_contents(recording, pixels):
+        for name, data in members:
             target = temporary / name
             target.parent.mkdir(parents=True, exist_ok=True)
             target.write_bytes(data)
@@ -276,18 +361,12 @@ def _write(recording: Recording, path: Path, pixels: Iterable[tuple[str, bytes]]
     temporary.replace(path)
 
 
-def _iter_file_contents(recording: Recording, pixels: Iterable[tuple[str, bytes]]) -> Iterator[tuple[str, bytes]]:
-    for name, text in _serialize(recording):
-        yield name, text.encode()
-    for key, data in pixels:
-        yield f"{PIXELS_FOLDER}/{key}", data
-
-
-def _write_zip(recording: Recording, path: Path, pixels: Iterable[tuple[str, bytes]]) -> None:
+def _write_zip(path: Path, members: Iterable[tuple[str, bytes]]) -> None:
     with zipfile.ZipFile(path, "w", zipfile.ZIP_DEFLATED, compresslevel=9) as archive:
-        for name, data in _iter_file_contents(recording, pixels):
+        for name, data in members:
             # A fixed date, so that the same night always gives the same file.
             member = zipfile.ZipInfo(name, date_time=(1980, 1, 1, 0, 0, 0))
-            # Store pixels without deflating, because they are compressed already.
-            member.compress_type = zipfile.ZIP_STORED if name.startswith(f"{PIXELS_FOLDER}/") else zipfile.ZIP_DEFLATED
+            # Store pixels without deflating, which gains little and would slow down each replay.
+            is_image = name.startswith((f"{PIXELS_FOLDER}/", f"{FILES_FOLDER}/"))
+            member.compress_type = zipfile.ZIP_STORED if is_image else zipfile.ZIP_DEFLATED
             archive.writestr(member, data)

@@ -5,17 +5,19 @@ from enum import StrEnum
 from pathlib import Path
 from typing import Any, Literal
 
-from pydantic import AwareDatetime, Field, field_validator
+from pydantic import AwareDatetime, Field, field_validator, model_validator
 
+from payloads.verdict.verdict import Cause, Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 from replay.recording.events import NightEvent, RawsEvent
+from replay.recording.input_models import NightInputs
 from replay.simulated.headers import NightHeaders
 from replay.simulated.plan import PlannedExposure
 
 FORMAT: Literal["rapid-recording"] = "rapid-recording"
-VERSION = 2
+VERSION = 3
 MAX_WORKERS = 64
 """Maximum number of workers in a system that a replay starts, because they all run on one machine."""
 
@@ -34,6 +36,17 @@ class PixelKind(StrEnum):
 
     STAMPS = "stamps"
     """Cutouts of the brightest sources. A replay fills the rest with the level and noise of each amplifier."""
+
+    ORIGINAL = "original"
+    """The files as the camera wrote them."""
+
+    CHECKSUM = "checksum"
+    """The checksums of those files. A replay finds the files in an archive."""
+
+    @property
+    def has_files(self) -> bool:
+        """Whether a replay delivers the camera's own files."""
+        return self in {PixelKind.ORIGINAL, PixelKind.CHECKSUM}
 
 
 ALLOWED_SETTINGS = frozenset({"build_calibs", "wavefront_pairs"})
@@ -128,6 +141,10 @@ class Manifest(FrozenModel):
     )
 
 
+APPLIED_CALIBS = "applied calibs"
+"""The name under which `ResultTable.details` lists the calibs that were applied."""
+
+
 class ResultTable(FrozenModel):
     """The metrics of one exposure's detectors from one pipeline."""
 
@@ -136,6 +153,46 @@ class ResultTable(FrozenModel):
     run: str = "prompt"
     detectors: tuple[int, ...]
     metrics: dict[str, tuple[Scalar, ...]] = Field(description="A value for each detector.")
+    details: dict[str, tuple[Scalar, ...]] = Field(
+        default_factory=dict, description="Likewise for `amplifier NAME/METRIC`, and for `TABLE.COLUMN.STATISTIC`."
+    )
+
+    @model_validator(mode="after")
+    def _check_lengths(self) -> "ResultTable":
+        for name, values in (self.metrics | self.details).items():
+            if len(values) != len(self.detectors):
+                raise ValueError(f"{name} has {len(values)} values for {len(self.detectors)} detectors")
+        return self
+
+
+class RecordedVerdict(FrozenModel):
+    """A verdict in stable names, so that a reworded sentence is no difference."""
+
+    grade: str
+    causes: tuple[str, ...] = Field(default=(), description="The significant ones, as `KIND.VARIANT`.")
+    advice: str = Field(default="", description="The cause whose action is advised, `other`, or empty for no advice.")
+    text: str = Field(default="", description="What observers read. It is shown, but not compared.")
+
+    @classmethod
+    def of(cls, verdict: Verdict) -> "RecordedVerdict":
+        """Return the recorded form of a verdict."""
+        advice = ""
+        if verdict.advice:
+            advising = (_name_cause(cause) for cause in verdict.causes if cause.advice == verdict.advice)
+            advice = next(advising, "other")
+        shown = (cause for cause in verdict.causes if cause.is_significant or cause.text in verdict.reason)
+        return cls(
+            grade=verdict.judgement.value, causes=tuple(map(_name_cause, shown)), advice=advice, text=verdict.text
+        )
+
+    @property
+    def headline(self) -> str:
+        """The grade and the kind of advice."""
+        return f"{self.grade} with advice on {self.advice}" if self.advice else self.grade
+
+
+def _name_cause(cause: Cause) -> str:
+    return f"{cause.kind.value}.{cause.variant}".rstrip(".")
 
 
 class RecordedSummary(FrozenModel):
@@ -155,6 +212,24 @@ class RecordedSummary(FrozenModel):
     metrics: dict[str, Scalar] = Field(default_factory=dict)
     control: dict[str, Any] = Field(default_factory=dict)
     latency_s: float | None = Field(default=None, description="From the last raw to the newest summary [s].")
+    verdict: RecordedVerdict | None = Field(default=None, description="With hindsight, as the night's report has it.")
+    first_verdict: str = Field(default="", description="The headline of the verdict at the time.")
+    checks: dict[str, Scalar] = Field(default_factory=dict, description="The values that the verdict has graded.")
+    not_repeatable: str = Field(default="", description="Why no replay can give these values; empty if one can.")
+
+
+class NightOutcome(FrozenModel):
+    """The results that belong to no single exposure."""
+
+    alerts: list[str] = Field(default_factory=list)
+    calibs: dict[str, str] = Field(default_factory=dict, description="The state of each calib that the night built.")
+
+
+class Picture(FrozenModel):
+    """A small picture of an exposure, for the report of a comparison."""
+
+    exposure: int
+    jpeg: str = Field(pattern=r"^[A-Za-z0-9+/=]+$", description="In base 64.")
 
 
 @dataclass
@@ -169,6 +244,13 @@ class Recording:
     summaries: list[RecordedSummary] = field(default_factory=list)
     source: Path | None = None
     """File or folder that it was read from."""
+    inputs: NightInputs | None = None
+    """None for a simulated night, and for a recording in an earlier format."""
+    outcome: NightOutcome | None = None
+    """None if the results are only metrics, as in the earlier formats."""
+    pictures: list[Picture] = field(default_factory=list)
+    archives: tuple[Path, ...] = ()
+    """Folders in which to look for the files that it names by their checksums."""
 
     @property
     def n_raws(self) -> int:

@@ -3,6 +3,7 @@
 import math
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore
 from replay.recording.models import RecordedSummary, ResultTable
@@ -98,6 +99,15 @@ def _group_unfinished_by_state(
         if state is not DetectorState.FINISHED:
             by_state.setdefault(state.value, []).append(detector)
     return {state: tuple(detectors) for state, detectors in by_state.items()}
+
+
+def read_prompt_summaries(results: ResultsStore, camera: str, exposures: Collection[int]) -> list[ExposureSummary]:
+    """Return the newest summaries of some exposures in the prompt run, oldest exposure first."""
+    summaries = []
+    for day_obs in {exposure_id_to_day_obs(exposure) for exposure in exposures}:
+        night = results.summaries(camera, day_obs=day_obs, limit=None)
+        summaries += [summary for summary in night if summary.exposure in exposures]
+    return sorted(summaries, key=lambda summary: (summary.exposure, summary.pipeline))
 
 
 def read_outcome(

@@ -19,13 +19,16 @@ from rapid.board.requests.models import RequestState
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.naming import raw_key
+from rapid.definitions.exposure.times import as_utc
 from rapid.errors import ConfigurationError, RapidError
 from rapid.outside.arrival.source import read_raw
+from rapid.redaction import redact_document
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.store import ResultsStore
 from replay.playing.night_time import CLOCK_TOLERANCE_S, NightTime
 from replay.recording.announced_visits import MAX_LEAD_TIME_S, RecordedAnnouncement, select_night_visits, visit_events
+from replay.recording.answers import condense_answer
 from replay.recording.arrivals import RecordedArrival, RecordedRaw, RecordedSidecar, list_raw_store
 from replay.recording.events import (
     CancelEvent,
@@ -60,6 +63,8 @@ RECORDED_EVENT_KINDS = frozenset(
 """Kinds of queue events that are recorded. Routine per-job events are omitted, because a night has 200 000 jobs."""
 
 QUERY_LIMIT = 100_000
+
+MAX_TAI_OFFSET_S = 60.0
 
 MAX_FIRST_EVENT_DELAY_S = 60.0
 """Maximum time between a night's first raw and the job queue's first event."""
@@ -151,14 +156,14 @@ class Recorder:
             self._results, self._camera.name, exposure_ids, last_raw_s=collected.last_raw_s
         )
         events = [
-            *self._make_arrival_events(collected, begin_s),
             *self._make_control_events(begin_s),
+            *self._make_exclusion_events(collected, first_s, last_s),
             *self._make_request_events(begin_s, {exposure_id_to_day_obs(exposure) for exposure in exposure_ids}, times),
-            *self._make_exclusion_events(first_s, last_s, times),
+            *self._make_arrival_events(collected, begin_s),
             *visit_events(visits, times, begin_s),
             *self._make_note_events(collected.notes, begin_s),
         ]
-        events.sort(key=lambda event: event.at_s)
+        events.sort(key=lambda event: event.at_s)  # What was set before the night stays ahead of its first raw.
         truths, seed = read_truth(truth) if truth is not None else ({}, None)
         headers = NightHeaders.from_raws(
             RawMetadata(raw.exposure, raw.info.obs_id, raw.detector, _select_scalar_values(raw.header))
@@ -278,24 +283,29 @@ class Recorder:
             belongs_to_night = any(exposure_id_to_day_obs(member) in days for member in record.members)
             # A request's id has the server's real time, whatever the speed of the night.
             created_s = times.to_queue_time_s(record.created_ms / 1000)
-            if record.spec is None or not (belongs_to_night or created_s >= begin_s):
+            if record.spec is None or not (belongs_to_night or (created_s >= begin_s and not record.members)):
                 continue
             yield RequestEvent(
                 at_s=self._to_night_seconds(created_s * 1000, begin_s),
                 request_id=record.request_id,
-                spec=record.spec.model_dump(mode="json", exclude_defaults=True),
+                spec=redact_document(record.spec.model_dump(mode="json", exclude_defaults=True)),
                 by=record.asked_by,
                 door=record.source,
                 ended=record.state.value if record.state.is_final else "",
                 run=record.run,
+                answer=condense_answer(record, results=self._results),
             )
             if record.state is RequestState.CANCELLED and record.finished_ms is not None:
                 at_s = self._to_night_seconds(record.finished_ms, begin_s)
                 yield CancelEvent(at_s=at_s, request_id=record.request_id, by=record.asked_by)
 
-    def _make_exclusion_events(self, first_s: float, last_s: float, times: NightTime) -> Iterator[NightEvent]:
+    def _make_exclusion_events(self, collected: CollectedNight, first_s: float, last_s: float) -> Iterator[NightEvent]:
+        times = collected.times
+        # An exclusion applies by the time in the header, which is long past for old data.
+        begins_s = [as_utc(raw.info.begin).timestamp() for raw in collected.raws if raw.info and raw.info.begin]
+        earliest_s = min([first_s, *begins_s]) - MAX_TAI_OFFSET_S
         for exclusion in ExclusionStore(self._results.engine).history(self._camera.name):
-            is_over = exclusion.valid_to is not None and exclusion.valid_to.timestamp() <= first_s
+            is_over = exclusion.valid_to is not None and exclusion.valid_to.timestamp() <= earliest_s
             created_s = exclusion.created_at.timestamp()
             if exclusion.is_undone or is_over or created_s > last_s:
                 continue
@@ -320,7 +330,7 @@ class Recorder:
                 at_s=self._to_night_seconds(queue_event.at_ms, begin_s),
                 name=queue_event.kind.value,
                 exposure=queue_event.exposure_id,
-                data=data,
+                data=redact_document(data),
             )
 
     def _plan_exposures(
@@ -409,12 +419,16 @@ def save_recording(
     *,
     pixels: PixelKind = PixelKind.SEED,
     binning: int = 8,
+    files: Iterable[tuple[str, bytes]] = (),
     overwrite: bool = False,
 ) -> Recording:
-    """Write a recording with its pixels, and return it."""
+    """Write a recording with its pixels and its input files, and return it."""
     # A replay has identical pixels if they were stored losslessly, or can be simulated from the known truth.
-    is_exact = pixels is PixelKind.RICE or (pixels is PixelKind.SEED and recording.manifest.is_exact)
+    is_lossless = pixels is PixelKind.RICE or pixels.has_files
+    is_exact = is_lossless or (pixels is PixelKind.SEED and recording.manifest.is_exact)
     recording = recording.with_manifest(pixels=pixels, binning=binning, is_exact=is_exact)
-    content = () if pixels is PixelKind.SEED else kept_pixels(collected, camera, pixels, binning=binning)
-    write_recording(recording, out, pixels=content, overwrite=overwrite)
+    content = (
+        () if pixels is PixelKind.SEED or pixels.has_files else kept_pixels(collected, camera, pixels, binning=binning)
+    )
+    write_recording(recording, out, pixels=content, files=files, overwrite=overwrite)
     return recording

@@ -4,6 +4,7 @@ The primary header is always the recorded one.
 """
 
 from dataclasses import dataclass
+from functools import lru_cache
 
 import numpy as np
 
@@ -11,6 +12,7 @@ from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.naming import raw_key
 from rapid.errors import ConfigurationError
+from replay.recording.file_finder import FileFinder
 from replay.recording.files import read_pixels
 from replay.recording.kept_pixels import read_binned, read_stamps
 from replay.recording.models import PixelKind, Recording
@@ -38,6 +40,10 @@ class RegeneratedRaw:
     key: str
     data: bytes
     is_whole: bool = True
+    sha256: str = ""
+    """The checksum that its result must have, if that is not the one of `data`."""
+    is_shared: bool = False
+    """Whether the file has other detectors too."""
 
 
 def plan_exposure_from_header(info: ExposureInfo, detectors: tuple[int, ...], camera: Camera) -> PlannedExposure:
@@ -106,6 +112,8 @@ class RawRegenerator:
         self._seed = recording.manifest.seed if seed is None else seed
         self._renderer = Renderer(self.camera, self._seed)
         self._compress = compress
+        self._raw_files = recording.inputs.raws if recording.inputs else {}
+        self._read_file = lru_cache(maxsize=1)(FileFinder(recording).read)
 
     def exposure(self, exposure_id: int) -> PlannedExposure:
         """Return the simulation parameters of an exposure.
@@ -138,12 +146,24 @@ class RawRegenerator:
         problem
             Code of the recorded quarantine, if any; the raw is then damaged in the same way.
         """
+        if detector_name in self._raw_files.get(exposure_id, {}):
+            return self._read_original(exposure_id, detector_name, problem)
         exposure, detector = self.exposure(exposure_id), self._detector(detector_name)
         key = raw_key(self.camera.name, exposure.obs_id, detector_name)
         if not problem and not self.recording.headers.has(exposure_id, detector_name):
             raise ConfigurationError("headers.txt", f"there is no header for exposure {exposure_id}")
         data = self._make_fits_bytes(exposure, detector, key, must_be_stored=not problem)
         return RegeneratedRaw(key, damage_raw(data, problem), is_whole=False) if problem else RegeneratedRaw(key, data)
+
+    def _read_original(self, exposure_id: int, detector_name: str, problem: str) -> RegeneratedRaw:
+        raws = self._raw_files[exposure_id]
+        raw = raws[detector_name]
+        key = f"{self.camera.name}/{raw.file.name.removeprefix('raws/')}"
+        data = self._read_file(raw.file)
+        if problem:
+            return RegeneratedRaw(key, damage_raw(data, problem), is_whole=False)
+        is_shared = sum(other.file.name == raw.file.name for other in raws.values()) > 1
+        return RegeneratedRaw(key, data, sha256=raw.raw_sha256, is_shared=is_shared)
 
     def _detector(self, name: str) -> Detector:
         detector = self.camera.by_name.get(name)

@@ -14,15 +14,27 @@ from typing import Any
 import yaml
 
 from rapid.base.runtime.plugins import list_entry_points
+from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
+from rapid.definitions.fwhm_limit import FWHM_LIMIT_VARIABLE
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
 from replay.playing import misbehaving_payload
 from replay.playing.faults import PayloadFault, list_faults
 from replay.recording.events import RawsEvent
+from replay.recording.input_models import FOLDER_PLACEHOLDER, NightInputs
 from replay.recording.models import Recording
 
 DEFINITIONS_FOLDER = "definitions"
 """Folder inside the replay's folder."""
+
+CHANGED_VARIABLES = (
+    "RAPID_PIPELINE_PATH",
+    "RAPID_METRICS_PATH",
+    "PYTHONPATH",
+    FWHM_LIMIT_VARIABLE,
+    READ_ONLY_BUTLER_VARIABLE,
+)
+"""The environment variables that a replay changes, here or when it loads its settings."""
 
 
 @contextlib.contextmanager
@@ -38,8 +50,10 @@ def use_night_pipelines(recording: Recording, folder: Path) -> Iterator[None]:
     """
     root = folder / DEFINITIONS_FOLDER
     root.mkdir(parents=True, exist_ok=True)
-    saved_environment = {name: os.environ.get(name) for name in ("RAPID_PIPELINE_PATH", "PYTHONPATH")}
+    saved_environment = {name: os.environ.get(name) for name in CHANGED_VARIABLES}
     try:
+        if recording.inputs is not None:
+            _use_site_definitions(recording.inputs, folder.absolute())
         if recording.manifest.system.pipelines:
             _write_pipelines(root / "night", recording.manifest.system.pipelines)
         faults = _plan_payload_faults(recording)
@@ -59,6 +73,16 @@ def use_night_pipelines(recording: Recording, folder: Path) -> Iterator[None]:
         if str(root) in sys.path:
             sys.path.remove(str(root))
             list_entry_points.cache_clear()
+
+
+def _use_site_definitions(inputs: NightInputs, folder: Path) -> None:
+    """Use the recorded site's pipelines and metrics, unless the user has set others."""
+    if inputs.pipelines and not os.environ.get("RAPID_PIPELINE_PATH"):
+        # A path that starts with the placeholder is in single quotes.
+        text = inputs.pipelines.replace(FOLDER_PLACEHOLDER, str(folder).replace("'", "''"))
+        _write_pipelines(folder / DEFINITIONS_FOLDER / "site", text)
+    if "metrics_path" in inputs.paths and not os.environ.get("RAPID_METRICS_PATH"):
+        os.environ["RAPID_METRICS_PATH"] = str(folder / inputs.paths["metrics_path"])
 
 
 def _write_pipelines(folder: Path, text: str) -> None:

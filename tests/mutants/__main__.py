@@ -28,14 +28,14 @@ DOES_NOT_RUN = "does not run"
 REPLAY_PROGRAM = """
 import sys
 from pathlib import Path
-from replay.checking.compare import FindingKind, check, load_tolerances
-from replay.checking.golden_nights import NIGHTS, TOLERANCES_FILE
-from replay.recording.files import read_recording
+from replay.checking.expected_results import check_replay
+from replay.checking.findings import FindingKind
+from replay.recording.files import NIGHTS, read_recording
 from replay.playing.system import replay_night
 name, folder, stall_s = sys.argv[1], Path(sys.argv[2]), float(sys.argv[3])
 night = read_recording(NIGHTS / name)
 found = replay_night(night, folder, stall_s=stall_s)
-report = check(night, found, load_tolerances(NIGHTS / name / TOLERANCES_FILE))
+report = check_replay(NIGHTS / name, found)
 # A violated invariant is the most informative finding, and a stalled night the least.
 first = sorted(report.findings, key=lambda one: (one.where == "played", one.kind is not FindingKind.INVARIANT))
 for finding in first[:1]:

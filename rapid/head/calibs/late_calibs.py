@@ -77,7 +77,7 @@ class LateCalibReprocessor:
             key = BatchKey.parse(event.batch_id)
             if is_calib_build_pipeline(key.pipeline):
                 self.check_from(exposure_id_to_day_obs(key.exposure_id))
-            elif _is_prompt_sky_batch(key, str(event.data.get("image_type"))):
+            elif is_prompt_sky_batch(key, str(event.data.get("image_type"))):
                 self._unchecked_batches.add(key)
 
     async def advance(self) -> None:
@@ -93,7 +93,7 @@ class LateCalibReprocessor:
                 self._active_batches.discard(key)
         waiting = sorted(self._unchecked_batches - self._active_batches, key=lambda key: key.exposure_id, reverse=True)
         for key in waiting[:MAX_CHECKED_BATCHES]:
-            if len(self._active_batches) < MAX_ACTIVE_BATCHES and await self._requeue_if_calibs_late(key):
+            if len(self._active_batches) < MAX_ACTIVE_BATCHES and await self.requeue_if_calibs_late(key):
                 self._unchecked_batches.discard(key)
 
     def _list_sky_batches(self, first_night: int) -> set[BatchKey]:
@@ -105,12 +105,12 @@ class LateCalibReprocessor:
             for day_obs, _ in nights
             if day_obs >= first_night
             for summary in self._results.summaries(name, day_obs=day_obs, limit=None, run=PROMPT)
-            if _is_prompt_sky_batch(
+            if is_prompt_sky_batch(
                 key := BatchKey(run=PROMPT, exposure_id=summary.exposure, pipeline=summary.pipeline), summary.image_type
             )
         }
 
-    async def _requeue_if_calibs_late(self, key: BatchKey) -> bool:
+    async def requeue_if_calibs_late(self, key: BatchKey) -> bool:
         """Queue the detectors of a batch that lack a calib; return False to be called again later."""
         stored_batch = await self._batches.load_stored(key)
         late_calibs_by_detector = await asyncio.to_thread(self._find_late_calibs, stored_batch)
@@ -168,7 +168,7 @@ def select_earlier_nights(nights: Sequence[tuple[int, int]], day_obs: int) -> li
     return [night for night, _ in nights if night < day_obs][:MAX_EARLIER_NIGHTS]
 
 
-def _is_prompt_sky_batch(key: BatchKey, image_type: str) -> bool:
+def is_prompt_sky_batch(key: BatchKey, image_type: str) -> bool:
     """Return whether a batch has the prompt results of a sky image."""
     is_main_pipeline = not is_calib_build_pipeline(key.pipeline) and base_pipeline_name(key.pipeline) is None
     return key.run == PROMPT and is_main_pipeline and is_on_sky(image_type, {})

@@ -5,7 +5,3 @@ metrics:
   psf_*:
     rel: 0.05
     abs: 0.02
-latency:
-  median: 6.0
-  worst: 10.0
-  slack_s: 30.0

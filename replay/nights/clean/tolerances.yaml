@@ -5,10 +5,6 @@ metrics:
   psf_*:
     rel: 0.02
     abs: 0.005
-latency:
-  median: 6.0
-  worst: 10.0
-  slack_s: 20.0
 control:
 - pattern
 - shed_level

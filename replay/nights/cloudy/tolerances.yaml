@@ -1,7 +1,6 @@
 default:
   rel: 0.002
   abs: 0.0001
-latency: null
 control:
 - pattern
 - shed_level

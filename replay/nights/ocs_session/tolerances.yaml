@@ -1,6 +1,5 @@
 default:
   rel: 0.002
   abs: 0.0001
-latency: null
 control:
 - pattern

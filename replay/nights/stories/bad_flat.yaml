@@ -24,8 +24,3 @@ events:
   # Wait until the afternoon's calibs are built.
   - {at_s: 80.0, kind: await, exposure: 2026112000003, until: complete, pipeline: build_bias}
   - {at_s: 14000.0, kind: await, exposure: 2026112000006, until: complete, pipeline: build_flat}
-tolerances:
-  default: {rel: 0.01, abs: 0.01}
-  metrics:
-    "psf_*": {rel: 0.05, abs: 0.02}
-  latency: {median: 6.0, worst: 10.0, slack_s: 30.0}

@@ -19,10 +19,3 @@ system:
   settings: {gather_timeout_s: 60.0, regather_timeout_s: 60.0, build_calibs: false}
 events:
   - {at_s: 0.0, kind: control, change: {shedding: {enabled: false}}, by: story, reason: all detectors}
-tolerances:
-  versions: true
-  default: {rel: 0.002, abs: 1.0e-4}
-  metrics:
-    "psf_*": {rel: 0.02, abs: 0.005}
-  control: [pattern, shed_level]
-  latency: {median: 6.0, worst: 10.0, slack_s: 20.0}

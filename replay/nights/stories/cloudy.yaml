@@ -27,7 +27,3 @@ events:
   - {at_s: 70.0, kind: control, change: {shedding: {cadence_s: 0.001}}, by: story, reason: the rush}
   - {at_s: 138.0, kind: await, exposure: 2026112000004, until: complete}
   - {at_s: 138.0, kind: control, change: {shedding: {cadence_s: 86400}}, by: story, reason: calm again}
-tolerances:
-  default: {rel: 0.002, abs: 1.0e-4}
-  control: [pattern, shed_level]
-  latency: null

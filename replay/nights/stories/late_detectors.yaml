@@ -30,6 +30,3 @@ events:
   # From here on, only the truncated raw is outstanding; it takes a while to be rejected.
   - {at_s: 60.0, kind: await, exposure: 2026112000001, until: complete}
   - {at_s: 60.0, kind: control, change: {timeouts: {gather_s: 60, regather_s: 60}}, by: story, reason: patience}
-tolerances:
-  default: {rel: 0.002, abs: 1.0e-4}
-  latency: null

@@ -32,7 +32,3 @@ events:
   - {at_s: 103.0, kind: request, request_id: 1-2, spec: {select: {exposures: [2026112000001]}, pipeline: quicklook, reuse: false}, by: script, door: redis}
   - {at_s: 103.0, kind: request, request_id: 1-3, spec: {select: {exposures: [2026112000099]}, deadline_s: 3000}, by: script, door: redis}
   - {at_s: 160.0, kind: cancel, request_id: 1-3, by: script}
-tolerances:
-  default: {rel: 0.002, abs: 1.0e-4}
-  control: [pattern]
-  latency: null

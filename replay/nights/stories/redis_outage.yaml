@@ -27,6 +27,3 @@ events:
   - {at_s: 0.0, fault: {kind: payload, does: slow, for_s: 1.0, exposures: [3]}}
   - {at_s: 101.0, kind: await, exposure: 2026112000003, until: result}
   - {at_s: 101.0, fault: {kind: power_cut, lost_since: 2026112000003}}
-tolerances:
-  default: {rel: 0.002, abs: 1.0e-4}
-  latency: null

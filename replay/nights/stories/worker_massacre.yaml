@@ -36,6 +36,3 @@ events:
   - {at_s: 102.0, fault: {kind: kill, target: worker-1, what: role, busy: true}}
   - {at_s: 102.0, fault: {kind: kill, target: head}}
   - {at_s: 102.0, fault: {kind: kill, target: gather}}
-tolerances:
-  default: {rel: 0.002, abs: 1.0e-4}
-  latency: null

@@ -1,4 +1,3 @@
 default:
   rel: 0.002
   abs: 0.0001
-latency: null

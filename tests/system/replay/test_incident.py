@@ -17,7 +17,8 @@ from rapid.errors import ConfigurationError, PayloadError
 from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.worker.run import PipelineRunner, RawInput
-from replay.checking.compare import FindingKind, compare_recordings
+from replay.checking.compare import compare_recordings
+from replay.checking.findings import FindingKind
 from replay.cli import replay_app
 from replay.playing.system import SystemOptions, replay_night
 from replay.pytest_plugin import CAMERA_YAML, play_night

@@ -2,10 +2,8 @@
 
 import pytest
 
-from replay.checking.compare import compare_recordings, load_tolerances
-from replay.checking.golden_nights import NIGHTS, STORIES_DIR, TOLERANCES_FILE, read_story, record_story, story_names
-from replay.checking.report import render_text
-from replay.playing.system import replay_night
+from replay.checking.golden_nights import NIGHTS, STORIES_DIR, read_story, record_story, story_names
+from replay.pytest_plugin import play_night
 from replay.recording.events import FaultEvent
 from replay.recording.files import read_recording
 
@@ -17,6 +15,22 @@ def test_the_nights_are_all_there_and_each_has_its_story():
     assert sorted(path.stem for path in STORIES_DIR.glob("*.yaml")) == NAMES
 
 
+@pytest.mark.slow("a whole night through real processes")
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("name", NAMES)
+def test_a_night_reproduces_its_recorded_results(name, tmp_path, monkeypatch):
+    for variable in ("RAPID_CAMERA_PATH", "RAPID_PIPELINE_PATH"):
+        monkeypatch.setenv(variable, "")
+    night = record_story(read_story(STORIES_DIR / f"{name}.yaml"), tmp_path)
+    played = play_night(tmp_path / "system", monkeypatch, recording=night, workers=night.manifest.system.n_workers)
+    played.assert_matches(NIGHTS / name)
+    # Every invariant was checked, except I7 in nights whose faults may kill workers on purpose.
+    has_faults = any(isinstance(event, FaultEvent) for event in night.events)
+    assert played.recording.manifest.invariants.keys() >= {f"I{n}" for n in (1, 2, 3, 4, 5, 6, 8, 9, 10)} | (
+        set() if has_faults else {"I7"}
+    )
+
+
 @pytest.mark.parametrize("name", NAMES)
 def test_a_night_matches_its_story(name, tmp_path, monkeypatch):
     monkeypatch.setenv("RAPID_CAMERA_PATH", "")
@@ -26,25 +40,7 @@ def test_a_night_matches_its_story(name, tmp_path, monkeypatch):
     assert night.manifest.system == from_story.manifest.system
     assert night.exposures == from_story.exposures
     # A story does not specify the outcome of a request.
-    no_outcome = {"ended": "", "run": ""}
+    no_outcome = {"ended": "", "run": "", "answer": {}}
     events = [event.model_copy(update=no_outcome) if event.kind == "request" else event for event in night.events]
     assert events == from_story.events
-    assert sum(path.stat().st_size for path in (NIGHTS / name).iterdir()) < 100_000
-
-
-@pytest.mark.slow("a whole night through real processes")
-@pytest.mark.timeout(600)
-@pytest.mark.parametrize("name", NAMES)
-def test_a_night_reproduces_its_recorded_results(name, tmp_path, monkeypatch):
-    for variable in ("RAPID_CAMERA_PATH", "RAPID_PIPELINE_PATH"):
-        monkeypatch.setenv(variable, "")
-    night = read_recording(NIGHTS / name)
-    replayed = replay_night(night, tmp_path / "system")
-    report = compare_recordings(night, replayed, load_tolerances(NIGHTS / name / TOLERANCES_FILE))
-    assert report.is_good, render_text(report)
-    assert report.n_values > 0
-    # Every invariant was checked, except I7 in nights whose faults may kill workers on purpose.
-    has_faults = any(isinstance(event, FaultEvent) for event in night.events)
-    assert report.invariants.keys() >= {f"I{n}" for n in (1, 2, 3, 4, 5, 6, 8, 9, 10)} | (
-        set() if has_faults else {"I7"}
-    )
+    assert sum(path.stat().st_size for path in (NIGHTS / name).iterdir()) < 500_000

@@ -8,13 +8,22 @@ import pytest
 from typer.testing import CliRunner
 
 from rapid.errors import ConfigurationError
-from replay.checking.compare import FindingKind, Tolerance, Tolerances, compare_recordings, load_tolerances
+from replay.checking.compare import Tolerance, Tolerances, compare_recordings, load_tolerances
+from replay.checking.findings import FindingKind
 from replay.checking.report import render_html, render_text
 from replay.cli import replay_app
 from replay.playing.machine_speed import measure_benchmark_s
 from replay.recording.events import RequestEvent
-from replay.recording.files import write_recording
-from replay.recording.models import Manifest, RecordedSummary, Recording, ResultTable
+from replay.recording.files import read_pixels, read_recording, write_recording
+from replay.recording.models import (
+    APPLIED_CALIBS,
+    Manifest,
+    NightOutcome,
+    RecordedSummary,
+    RecordedVerdict,
+    Recording,
+    ResultTable,
+)
 
 FIRST_EXPOSURE = 2026112000001
 
@@ -137,7 +146,7 @@ DIFFERENCES = [
 @pytest.mark.parametrize(("alter", "kind", "message"), DIFFERENCES)
 def test_differences_are_reported(night, replayed, alter, kind, message):
     alter(replayed)
-    report = compare_recordings(night, replayed)
+    report = compare_recordings(night, replayed, Tolerances(latency={}))
     assert kind in {finding.kind for finding in report.findings}
     assert any(message in f"{finding.where} {finding.message}" for finding in report.findings if finding.kind is kind)
     assert message in re.sub(r"\s+", " ", render_text(report))
@@ -146,7 +155,7 @@ def test_differences_are_reported(night, replayed, alter, kind, message):
 def test_a_slow_machine_is_not_a_latency_finding(night, replayed):
     slow_down(replayed)
     slow = replayed.with_manifest(loop_s=0.03 * 15)  # everything takes fifteen times as long there
-    assert compare_recordings(night, slow).is_good
+    assert compare_recordings(night, slow, Tolerances(latency={})).is_good
 
 
 def test_timings_and_tolerated_differences_are_not_findings(night, replayed):
@@ -323,3 +332,89 @@ def test_latencies_that_cannot_be_compared_are_reported(night, replayed):
     report = compare_recordings(night.with_manifest(loop_s=None), replayed)
     assert "latencies not compared" in render_text(report)
     assert "latencies not compared" not in render_text(compare_recordings(night, replayed))
+
+
+def test_without_a_budget_a_slow_replay_gets_only_a_note(night, replayed):
+    slow_down(replayed)
+    report = compare_recordings(night, replayed)
+    assert report.is_good
+    assert "note: the median latency" in render_text(report)
+
+
+def test_a_rate_is_not_ignored_like_a_time(night, replayed):
+    change_metric(night, "dark_current_e_per_s", (0.02, 0.02))
+    change_metric(replayed, "dark_current_e_per_s", (0.02, 0.2))
+    assert compare_recordings(night, replayed).count() == {"other value": 1}
+
+
+def with_outcome(night, *, first="bad", alerts=("cloud",), calib="certified", answer=True, details=(), **verdict):
+    """Return a night that has one result of every kind besides its metrics."""
+    night = copy.deepcopy(night)
+    verdict = {"grade": "bad", "causes": ["clouds"], "advice": "clouds", "text": "Cloud."} | verdict
+    change_summary(night, verdict=RecordedVerdict(**verdict), first_verdict=first)
+    columns = {"amplifier C00/gain": (1.5, 1.6), "stars.x.mean": (9.0, 8.0), APPLIED_CALIBS: ("bias", "bias")}
+    night.results[0] = night.results[0].model_copy(update={"details": columns | dict(details)})
+    night.events[0] = night.events[0].model_copy(update={"answer": {"calib/passed": answer}})
+    night.outcome = NightOutcome(alerts=alerts, calibs={"flat": calib})
+    return night
+
+
+@pytest.mark.parametrize(
+    ("change", "words"),
+    [
+        ({"grade": "good", "text": "Good."}, '"Good." instead of "Cloud."'),
+        ({"causes": ["clouds", "moon"]}, "clouds, moon instead of clouds"),
+        ({"advice": ""}, "none instead of clouds"),
+        ({"first": "good"}, "good instead of bad"),
+        ({"alerts": []}, "missing: cloud"),
+        ({"alerts": ["cloud", "focus"]}, "new: focus"),
+        ({"calib": "rejected"}, '"rejected" instead of "certified"'),
+        ({"answer": False}, "request 1-1 calib: passed: False"),
+        ({"details": {"amplifier C00/gain": (1.5, 16.0)}}, "detector 95 amplifier C00: gain"),
+        ({"details": {"stars.x.mean": (90.0, 8.0)}}, "detector 94: stars.x.mean"),
+        ({"details": {APPLIED_CALIBS: ("", "bias")}}, "with no calib instead of bias"),
+    ],
+)
+def test_a_change_of_anything_that_users_see_is_one_finding(night, change, words):
+    (finding,) = compare_recordings(with_outcome(night), with_outcome(night, **change)).findings
+    assert words in f"{finding.where}: {finding.message}"
+
+
+def test_a_reworded_verdict_is_no_finding(night):
+    assert compare_recordings(with_outcome(night), with_outcome(night, text="Clouds.")).is_good
+
+
+def test_what_an_earlier_recording_lacks_and_what_no_replay_can_repeat_is_named(night):
+    change_summary(night, not_repeatable="a calib came late")
+    replayed = with_outcome(night)
+    change_metric(replayed, "psf_fwhm_arcsec", (2.0, 2.0))
+    report = compare_recordings(night, replayed)
+    assert report.is_good
+    assert "grades, alerts, calibs and tables were not compared" in render_text(report)
+    assert f"{FIRST_EXPOSURE} were not compared, because a calib came late" in render_html(report)
+
+
+def run_check(folder, *options):
+    return CliRunner().invoke(replay_app, ["check", str(folder / "a.zip"), str(folder / "b.zip"), *options]).exit_code
+
+
+def test_a_check_without_values_has_status_2_unless_only_the_orchestration_is_wanted(night, replayed, tmp_path):
+    write_recording(night.with_manifest(is_exact=False), tmp_path / "a.zip")
+    write_recording(replayed, tmp_path / "b.zip")
+    assert (run_check(tmp_path), run_check(tmp_path, "--orchestration-only")) == (2, 0)
+
+
+def test_an_accepted_change_passes_and_the_recording_keeps_its_pixels(night, tmp_path):
+    write_recording(with_outcome(night), tmp_path / "a.zip", pixels=[("raw.fits", b"pixels")])
+    write_recording(with_outcome(night, grade="good"), tmp_path / "b.zip")
+    assert (run_check(tmp_path), run_check(tmp_path, "--accept"), run_check(tmp_path)) == (1, 0, 0)
+    assert read_pixels(read_recording(tmp_path / "a.zip"), "raw.fits") == b"pixels"
+
+
+def test_a_failed_replay_is_not_accepted(night, replayed, tmp_path):
+    violate_invariant(replayed)
+    write_recording(night, tmp_path / "a.zip")
+    write_recording(replayed, tmp_path / "b.zip")
+    before = (tmp_path / "a.zip").read_bytes()
+    assert run_check(tmp_path, "--accept") == 1
+    assert (tmp_path / "a.zip").read_bytes() == before

@@ -1,0 +1,133 @@
+"""Hold a replay wherever its results would otherwise depend on its speed.
+
+It waits for the system before a calib is built, and around requests, control changes and exclusions. It never waits
+within an exposure, because the system would wait for the remaining raws.
+"""
+
+import itertools
+from collections import Counter
+from collections.abc import Callable
+from datetime import UTC, datetime
+
+from rapid.board.requests.models import RequestState
+from rapid.head.calibs.decide import SEQUENCE_TYPES
+from rapid.stores.results.store import ResultsStore
+from replay.playing.calib_builds import BuildKey, CalibBuilds
+from replay.playing.player import Step, make_steps
+from replay.playing.recorded_site import register_calib
+from replay.playing.targets import SystemTarget
+from replay.recording.events import CancelEvent, ControlEvent, ExclusionEvent, RequestEvent
+from replay.recording.input_models import NightInputs
+from replay.recording.models import Recording
+
+
+def find_sequence_ends(recording: Recording) -> set[int]:
+    """Return the calibration exposures that end a group, or that are followed by another type of image or filter."""
+    ends = set()
+    exposures = [recording.exposures[number] for number in sorted(recording.exposures)]
+    for exposure, following in itertools.pairwise(exposures):
+        ends_group = 1 < exposure.group_index == exposure.group_size
+        is_same_type = exposure.image_type is following.image_type
+        is_continued = is_same_type and exposure.physical_filter == following.physical_filter
+        if exposure.image_type.value in SEQUENCE_TYPES and (ends_group or not is_continued):
+            ends.add(exposure.exposure_id)
+    return ends
+
+
+def switch_off_shedding(night: Recording, system: SystemTarget) -> None:
+    """Keep a slow machine from measuring less, unless the night itself sets how load is shed."""
+    if not any(isinstance(event, ControlEvent) and "shedding" in event.change for event in night.events):
+        system.change_control(ControlEvent(at_s=0.0, change={"shedding": {"enabled": False}}))
+
+
+def list_answered_requests(night: Recording) -> set[str]:
+    """Return the ids of the requests that the recorded system has answered."""
+    requests = (event for event in night.events if isinstance(event, RequestEvent))
+    return {request.request_id for request in requests if request.ended == RequestState.DONE}
+
+
+class Pacer:
+    """Decides before each step of a night whether to wait for the system.
+
+    Parameters
+    ----------
+    builds
+        None if no calibs are built automatically.
+    find_stalled
+        Waits until nothing is due, and returns what remains if the system makes no progress.
+    waits_for_events
+        Whether to wait around requests, control changes and exclusions.
+    """
+
+    def __init__(
+        self,
+        night: Recording,
+        system: SystemTarget,
+        results: ResultsStore,
+        *,
+        builds: CalibBuilds | None,
+        find_stalled: Callable[[], list[str]],
+        waits_for_events: bool,
+    ) -> None:
+        self._system = system
+        self._results = results
+        self._builds = builds
+        self._find_stalled = find_stalled
+        self._waits_for_events = waits_for_events
+        self.stalled: list[str] = []
+        """What was unfinished when a wait failed. The rest of the night is then played without waiting."""
+
+        self._n_raws = Counter(step.exposure for step in make_steps(night.events) if step.detector)
+        self._n_delivered: Counter[int] = Counter()
+        self._cancelled_requests = {event.request_id for event in night.events if isinstance(event, CancelEvent)}
+
+        self._is_recorded = night.inputs is not None
+        self._inputs = night.inputs or NightInputs()
+        self._build_after = {(build.kind, build.exposure): build.after_exposure for build in self._inputs.builds}
+        self._build_points = set(self._build_after.values() if self._is_recorded else find_sequence_ends(night))
+        self._late_calibs = dict(self._inputs.late_calibs)
+        self._build_points.update(self._late_calibs.values())
+
+    def before_step(self, step: Step) -> None:
+        """Wait and build as necessary, before a step is played."""
+        is_between_exposures = all(n >= self._n_raws[exposure] for exposure, n in self._n_delivered.items())
+        if is_between_exposures and not self._build_points.isdisjoint(self._n_delivered):
+            self._build_points.difference_update(self._n_delivered)
+            self._build(self._is_due)
+        if is_between_exposures and self._waits_for_events and self._must_wait(step):
+            self._wait_until_idle()
+
+        if step.detector and step.exposure:
+            self._n_delivered[step.exposure] += 1
+
+    def finish(self) -> None:
+        """Run the remaining builds, except those that the recorded system had not yet run."""
+        never_built = {key for key, exposure in self._build_after.items() if exposure is None}
+        self._build(lambda key: key not in never_built)
+
+    def _is_due(self, key: BuildKey) -> bool:
+        return not self._is_recorded or self._build_after.get(key) in self._n_delivered
+
+    def _must_wait(self, step: Step) -> bool:
+        open_requests = self._system.read_open_requests()
+        for request_id, record in open_requests.items():
+            if request_id in self._cancelled_requests and record.state is not RequestState.WAITING:
+                return False  # It would end before its cancellation.
+        return bool(open_requests) or isinstance(step.event, RequestEvent | ControlEvent | ExclusionEvent)
+
+    def _build(self, is_due: Callable[[BuildKey], bool]) -> None:
+        late = [calib for calib in self._inputs.calibs if self._late_calibs.get(calib.calib_id) in self._n_delivered]
+        if late:
+            self._wait_until_idle()
+        for calib in late:
+            del self._late_calibs[calib.calib_id]
+            register_calib(self._results, calib.model_copy(update={"created_at": datetime.now(UTC)}))
+
+        if self._builds is not None:
+            self._builds.run(
+                self._n_delivered, is_due=is_due, recorded=self._build_after, wait_until_idle=self._wait_until_idle
+            )
+
+    def _wait_until_idle(self) -> bool:
+        self.stalled = self.stalled or self._find_stalled()
+        return not self.stalled

@@ -1,0 +1,69 @@
+"""Give the system of a replay the state of the recorded site: its settings, calibs, stars and learned values.
+
+A setting that the user of the replay has made replaces the recorded one, so that a change of it can be tested.
+"""
+
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+from rapid.base.runtime.plugins import PAYLOADS, list_entry_points
+from rapid.definitions.duties import Duty
+from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.errors import ConfigurationError
+from rapid.stores.results.models import CalibRecord
+from rapid.stores.results.store import ResultsStore, open_results
+from rapid.system.settings import make_settings
+from replay.recording.file_finder import FileFinder
+from replay.recording.input_models import NightInputs
+from replay.recording.learned_rows import write_rows
+from replay.recording.models import Recording
+
+
+def restore_site(inputs: NightInputs, finder: FileFinder, folder: Path) -> dict[str, Any]:
+    """Write the inputs into the absolute folder of a replay, and return the settings for its roles."""
+    for file in inputs.files:
+        (folder / file.name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / file.name).write_bytes(finder.read(file))
+
+    data = folder / "data"
+    data.mkdir(exist_ok=True)
+    with closing(open_results(str(data / "results.sqlite"))) as results:
+        write_rows(results, inputs.rows)
+        for calib in inputs.calibs:
+            if calib.calib_id not in inputs.late_calibs:
+                register_calib(results, calib)
+
+    recorded: dict[str, Any] = dict(inputs.values.items())
+    recorded |= {name: str(folder / path) for name, path in inputs.paths.items() if name != "metrics_path"}
+    chosen_by_user = make_settings(inherit_from_running_system=False, uses_camera=False).model_fields_set
+    settings = {name: value for name, value in recorded.items() if name not in chosen_by_user}
+
+    # A night may be replayed at its own site, whose stores, destinations and receivers must stay untouched.
+    return settings | {
+        "results_url": str(data / "results.sqlite"),
+        "products_url": str(data / "products"),
+        "calibs_path": data / "calibs",
+        "shadow": True,
+        "duties": Duty.REQUESTS.value,
+    }
+
+
+def register_calib(results: ResultsStore, calib: CalibRecord) -> None:
+    """Register a recorded calib under its recorded id."""
+    results.add_calib(lambda _version: calib)
+
+
+def check_installation(recording: Recording) -> None:
+    """Raise a `ConfigurationError` that names the pipelines and payloads of the recorded results that are not installed."""
+    registry = default_pipeline_registry()
+    missing = []
+    for name in sorted({table.pipeline for table in recording.results}):
+        pipeline = registry.get(name)
+        if pipeline is None:
+            missing.append(f"the pipeline {name}")
+            continue
+        payloads = [step.payload for step in (*pipeline.steps, *pipeline.afterburner) if not pipeline.builds]
+        missing += [f"the payload {payload}" for payload in payloads if payload not in list_entry_points(PAYLOADS)]
+    if missing:
+        raise ConfigurationError("recording", f"install the package that has {' and '.join(dict.fromkeys(missing))}")

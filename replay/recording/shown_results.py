@@ -1,0 +1,186 @@
+"""Read what users see of a night besides its metrics: verdicts, alerts, calibs, amplifiers, tables and pictures."""
+
+import base64
+import contextlib
+import json
+import re
+import zlib
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import fields, replace
+from typing import Any
+
+import numpy as np
+
+from payloads.verdict.verdict import Verdict
+from rapid.alerts.past import try_rules
+from rapid.alerts.rules import SystemValue
+from rapid.board.requests.models import PROMPT
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
+from rapid.errors import NotFoundError
+from rapid.judging.verdicts import judge_stored_night
+from rapid.reports.thumbnails import thumbnail
+from rapid.stores.products.store import ProductsStore, open_products
+from rapid.stores.results.models import DetectorResult, ExposureSummary, Scalar
+from rapid.stores.results.store import ResultsStore, open_results
+from rapid.system.alerts import read_alerts
+from rapid.system.settings import RoleSettings
+from replay.recording.models import (
+    APPLIED_CALIBS,
+    NightOutcome,
+    Picture,
+    RecordedSummary,
+    RecordedVerdict,
+    Recording,
+    ResultTable,
+)
+from replay.recording.night_calibs import read_built_calibs
+from replay.recording.outcome import read_prompt_summaries, round_for_recording
+
+PICTURE_SIDE_PX = 320
+
+
+def add_shown_results(recording: Recording, results: ResultsStore, settings: RoleSettings) -> Recording:
+    """Return a recording whose metrics are completed with everything else that the stores have of its exposures."""
+    camera = recording.camera()
+    products = open_products(settings.products)
+    exposures = {summary.exposure for summary in recording.summaries}
+    summaries = read_prompt_summaries(results, camera.name, exposures)
+
+    hindsight: dict[tuple[int, str, str], Verdict] = {}
+    for day_obs in {summary.day_obs for summary in summaries}:
+        for summary, verdict in judge_stored_night(results, camera.name, day_obs, requirements=settings.requirements):
+            hindsight[summary.exposure, summary.run, summary.pipeline] = verdict
+
+    has_late_input = recording.inputs is not None and recording.inputs.has_late_input
+    judged = []
+    alerting = []
+    for recorded in recording.summaries:
+        stored = results.latest_summary(camera.name, recorded.exposure, pipeline=recorded.pipeline, run=recorded.run)
+        first = stored.verdict if stored else None
+        final = hindsight.get((recorded.exposure, recorded.run, recorded.pipeline), first)
+        if has_late_input:
+            first = final  # A replay has that input from the start, so only hindsight can agree.
+        judged.append(_add_verdicts(recorded, first, final))
+        if stored is not None and stored.run == PROMPT:
+            alerting.append(stored.model_copy(update={"verdict": first}))
+
+    return replace(
+        recording,
+        summaries=judged,
+        results=[_add_details(table, camera, results, products) for table in recording.results],
+        outcome=NightOutcome(
+            alerts=sorted(_list_alerts(alerting, camera, settings)), calibs=_describe_calibs(results, camera, exposures)
+        ),
+        pictures=list(_make_pictures(summaries, products)),
+    )
+
+
+def _add_verdicts(summary: RecordedSummary, first: Verdict | None, final: Verdict | None) -> RecordedSummary:
+    if first is None or final is None:
+        return summary
+    checks = {f"check.{check.requirement}": round_for_recording(check.value) for check in final.checks}
+    return summary.model_copy(
+        update={
+            "verdict": RecordedVerdict.of(final),
+            "first_verdict": RecordedVerdict.of(first).headline,
+            "checks": checks,
+        }
+    )
+
+
+def _add_details(table: ResultTable, camera: Camera, results: ResultsStore, products: ProductsStore) -> ResultTable:
+    stored = results.results(table.exposure, camera=camera.name, run=table.run, pipeline=table.pipeline)
+    rows = {result.detector: dict(_list_details(result, products)) for result in stored}
+    details = {}
+    for name in sorted({name for row in rows.values() for name in row}):
+        details[name] = tuple(round_for_recording(rows[detector].get(name)) for detector in table.detectors)
+    return table.model_copy(update={"details": details})
+
+
+def _list_details(result: DetectorResult, products: ProductsStore) -> Iterator[tuple[str, Scalar]]:
+    # The version at the end of an id counts the builds, of which a replay may need fewer.
+    yield APPLIED_CALIBS, " ".join(sorted(re.sub(r"-v\d+$", "", calib) for calib in result.provenance.calibs.values()))
+    for amp, values in result.amps.items():
+        for name, value in values.items():
+            yield f"amplifier {amp}/{name}", value
+
+    for kind, key in result.products.items():
+        if key.endswith(".json") and not kind.endswith("provenance"):
+            for column, cells in _read_table(products, key).items():
+                yield from _summarise_column(f"{kind}.{column}", cells)
+
+
+def _read_table(products: ProductsStore, key: str) -> dict[str, list[Any]]:
+    """Return the columns of a product; none if it has expired or is not a table."""
+    try:
+        document = json.loads(products.get(key))
+    except (NotFoundError, ValueError):
+        return {}
+    is_table = isinstance(document, dict) and all(isinstance(cells, list) for cells in document.values())
+    return document if is_table else {}
+
+
+def _summarise_column(name: str, cells: Sequence[Any]) -> Iterator[tuple[str, Scalar]]:
+    """Yield a few values that change with a column's content, because a night has millions of rows."""
+    filled = [cell for cell in cells if cell is not None]
+    yield f"{name}.n", len(filled)
+    if not filled:
+        return
+    try:
+        numbers = np.array(filled, dtype=np.float64)
+    except (TypeError, ValueError):
+        yield f"{name}.checksum", f"{zlib.crc32(json.dumps(filled).encode()):08x}"
+        return
+    if numbers.size:
+        yield f"{name}.mean", float(numbers.mean())
+        yield f"{name}.scatter", float(numbers.std())
+
+
+def _list_alerts(summaries: Sequence[ExposureSummary], camera: Camera, settings: RoleSettings) -> Iterator[str]:
+    """Yield the alerts that the exposures raise when they come in order, at the times in their headers.
+
+    The stored alerts depend on the speed of the night, and old data raise none.
+    """
+    rules = read_alerts(settings).alerts
+    stamp_fields = {field.name for field in fields(ArrivalStamp)}
+    nights: dict[int, list[ExposureSummary]] = {}
+    for summary in summaries:
+        info = {name: value for name, value in summary.info.items() if name not in stamp_fields}
+        nights.setdefault(summary.day_obs, []).append(summary.model_copy(update={"info": info}))
+
+    for day_obs, night in nights.items():
+        with contextlib.closing(open_results("sqlite://")) as no_history:
+            trials = try_rules(
+                rules, no_history, camera, day_obs, telemetry=lambda _, times: [None] * len(times), summaries=night
+            )
+        for rule in rules:
+            if rule.formula is None and rule.system is not SystemValue.N_NEW_DEAD_AMPS:
+                continue  # It watches the machines or the present time.
+            for alert in trials[rule.name].calls:
+                end = f"resolved at {alert.resolved_at:%H:%M} UTC" if alert.resolved_at else "not resolved"
+                yield f"{rule.name} ({rule.severity}) fires at exposure {alert.exposure_id}, {end}"
+            for alert in trials[rule.name].rises:
+                yield f"{rule.name} ({rule.severity}) raises the severity at exposure {alert.exposure_id}"
+
+
+def _describe_calibs(results: ResultsStore, camera: Camera, exposures: Collection[int]) -> dict[str, str]:
+    descriptions = {}
+    for calib in read_built_calibs(results, camera.name, exposures):
+        name = f"{calib.kind} of detector {calib.detector} up to exposure {calib.inputs[-1]}"
+        facts = [
+            calib.state.value,
+            f"{len(calib.inputs)} inputs",
+            f"valid from {calib.valid_from:%Y-%m-%dT%H:%M:%S}",
+            f"verification: {calib.outcome}",
+        ]
+        descriptions[name] = ", ".join([*facts, *calib.failures])
+    return dict(sorted(descriptions.items()))
+
+
+def _make_pictures(summaries: Sequence[ExposureSummary], products: ProductsStore) -> Iterator[Picture]:
+    for summary in summaries:
+        if summary.verdict is not None and "mosaic" in summary.products:
+            with contextlib.suppress(NotFoundError):  # Pictures expire.
+                jpeg = thumbnail(products, summary.products["mosaic"], side_px=PICTURE_SIDE_PX)
+                yield Picture(exposure=summary.exposure, jpeg=base64.b64encode(jpeg).decode())
