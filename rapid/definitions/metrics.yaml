@@ -240,10 +240,18 @@ metrics:
   residual_stdev_e: {title: Residual scatter after calibration, decimals: 2, description: "Standard deviation of the image after the calibs are applied."}
   residual_n_px: {title: Pixels used for the residuals, description: "Number of pixels in the residual statistics."}
   residual_calib_variance_e2: {title: Variance added by the calibs, description: "Contribution of the calibs' noise to the variance of the residual."}
+  residual_bias_variance_e2: {title: Variance of the master bias, description: "Variance of a pixel of the master bias that was subtracted from a dark."}
+  residual_flat_factor: {title: Noise factor of the flat, decimals: 3, description: "Mean of the master flat's inverse, by which flat-fielding magnifies the variance."}
+  residual_gradient_variance_e2: {title: Variance of the gradient, description: "Variance of a plane through a flat-fielded flat."}
+  input_harmonic_time_s: {title: Mean dark time, decimals: 1, description: "Harmonic mean of the dark times in a master dark."}
+  input_scale_mean: {title: Mean scale of the darks, decimals: 3, description: "Mean of the factors that scale the darks of a master to the length of the newest one."}
+  input_scale_mean_square: {title: Mean squared scale of the darks, decimals: 3, description: "Mean square of the factors that scale the darks of a master to the length of the newest one."}
   residual_gain_ratio: {title: Gain of the master flat, decimals: 3, description: "Gain measured in the inputs of the master flat, divided by the gain in use."}
   read_noise_expected_e: {title: Expected read noise, decimals: 2, description: "Read noise from the newest photon transfer curve, or else the nominal value."}
   verify_n_amps: {title: Amplifiers verified, description: "Number of amplifiers that verification tested."}
   verify_n_failed_amps: {title: Amplifiers failed, description: "Number of amplifiers that failed a verification test."}
+  verify_n_warnings: {title: Number of warnings, description: "Number of verification tests that warned, over all amplifiers."}
+  purpose: {title: Purpose, description: "Present if a calibration exposure is a test or part of a transfer curve, which enter no trend."}
   verify_outcome: {title: Verification, description: "The worst result of all tests: pass, warn or fail."}
   verify_failures: {title: Tests failed, description: "The tests that failed."}
   verify_warnings: {title: Test warnings, description: "The tests that warned, and how often."}
@@ -330,6 +338,8 @@ metrics:
   astrometry_rms_arcsec: {title: Astrometry scatter, description: "RMS distance of the stars from their catalogue positions."}
   pointing_offset_ra_arcsec: {title: "Pointing offset, RA", decimals: 1, around: 0, description: "Measured pointing minus the header's, along right ascension on the sky."}
   pointing_offset_dec_arcsec: {title: "Pointing offset, Dec", decimals: 1, around: 0, description: "Measured pointing minus the header's, in declination."}
+  pointing_note: {title: Stale pointing, description: "Present if the stars were found at another position of the header."}
+  sky_angle_note: {title: Stale sky angle, description: "Present if the header's position angle is wrong or missing."}
   plate_solver_note: {title: Plate solution, description: "Present if the search for the field has failed."}
   solved_ra_deg: {title: Solved RA, decimals: 5, description: "Right ascension of the boresight, if the header's pointing or angle had to be solved for."}
   solved_dec_deg: {title: Solved Dec, decimals: 5, description: "Declination of the boresight, if the header's pointing or angle had to be solved for."}

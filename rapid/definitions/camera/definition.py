@@ -25,6 +25,7 @@ from rapid.definitions.camera.models import (
     KnownFault,
     describe_segment,
 )
+from rapid.definitions.camera.purposes import PurposeRule
 from rapid.definitions.camera.readout import Optics, Readout
 from rapid.definitions.camera.rig import Rig
 from rapid.definitions.camera.sections import AmpSections, derive_shape_from_sections
@@ -230,6 +231,8 @@ class CameraDefinition(FiniteFrozenModel):
     witness_detector: int  # the detector that represents the whole camera
     aim_point: AimPoint | None = None
     known_faults: tuple[KnownFault, ...] = Field(default=(), exclude_if=lambda faults: not faults)
+    replace_imported_calibs: bool = Field(default=False, exclude_if=lambda replaces: not replaces)
+    purposes: tuple[PurposeRule, ...] = Field(default=(), exclude_if=lambda rules: not rules)
     ccd_types: dict[str, CcdType] = Field(min_length=1)
     other_types: tuple[str, ...] = Field(
         default=(), description="Other possible CCD types; the raw's header selects one."

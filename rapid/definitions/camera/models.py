@@ -19,6 +19,7 @@ from typing import Any, Literal
 from pydantic import Field
 
 from rapid.definitions.camera.headers import HeaderKeys
+from rapid.definitions.camera.purposes import PurposeRule
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.rig import Rig
 from rapid.definitions.camera.sections import AmpSections
@@ -153,6 +154,11 @@ class KnownFault(FrozenModel):
 
     detector: str = Field(description="Name of the CCD, e.g. R30_S12.")
     amp: str | None = Field(default=None, description="Name of the amplifier; without it, the CCD is not read out.")
+    is_intermittent: bool = Field(
+        default=False,
+        exclude_if=lambda is_intermittent: not is_intermittent,
+        description="Whether the amplifier often works. The simulator then lets it work.",
+    )
     source: str = Field(default="", description="What is wrong, who has found it, and when.")
 
 
@@ -209,6 +215,14 @@ class Camera(FrozenModel):
         default=None, description="Target position for offsets; by default the boresight."
     )
     known_faults: tuple[KnownFault, ...] = Field(default=(), exclude_if=lambda faults: not faults)
+    replace_imported_calibs: bool = Field(
+        default=False,
+        exclude_if=lambda replaces: not replaces,
+        description="Whether a newer master that is built here replaces a calib that was imported from a Butler.",
+    )
+    purposes: tuple[PurposeRule, ...] = Field(
+        default=(), exclude_if=lambda rules: not rules, description="Rules that precede the packaged table of purposes."
+    )
     detectors: tuple[Detector, ...] = Field(min_length=1)
     variants: dict[str, tuple[Detector, ...]] = Field(
         default_factory=dict,
@@ -235,6 +249,11 @@ class Camera(FrozenModel):
         """Numbers of the detectors that are known not to be read out."""
         names = {fault.detector for fault in self.known_faults if fault.amp is None}
         return frozenset(detector.id for detector in self.detectors if detector.name in names)
+
+    def list_faulty_amps(self, detector_name: str) -> dict[str, str]:
+        """Return the amplifiers of a CCD that have a known fault, each with its description."""
+        faults = (fault for fault in self.known_faults if fault.detector == detector_name)
+        return {fault.amp: f"known fault: {fault.source}".removesuffix(": ") for fault in faults if fault.amp}
 
     @property
     def night_turn(self) -> timedelta:

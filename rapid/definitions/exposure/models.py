@@ -12,15 +12,17 @@ from typing import Any
 
 from pydantic import Field
 
+from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.camera.readout import Optics
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, make_exposure_id
+from rapid.definitions.exposure.purpose import find_purpose
 from rapid.documents import FiniteFrozenModel, FrozenModel
 
 __all__ = ["ExposureInfo", "ImageType", "RawWcs", "make_exposure_id"]
 
 
 class ImageType(StrEnum):
-    """The purpose of an exposure."""
+    """The type of an exposure, as its header names it."""
 
     BIAS = "bias"
     DARK = "dark"
@@ -51,12 +53,25 @@ _SKY_TYPES = frozenset(kind.value for kind in ImageType if kind.is_sky)
 def is_on_sky(image_type: str, info: Mapping[str, Any]) -> bool:
     """Return whether an exposure shows the sky: its type does, and no header says that the dome was closed.
 
+    A test counts only if its header says that the dome was open.
+
     Examples
     --------
     >>> is_on_sky("science", {}), is_on_sky("spot", {}), is_on_sky("engtest", {"can_see_sky": False})
     (True, False, False)
     """
-    return image_type in _SKY_TYPES and info.get("can_see_sky") is not False
+    if image_type not in _SKY_TYPES:
+        return False
+    if (can_see_sky := info.get("can_see_sky")) is not None:
+        return can_see_sky is not False
+    return find_purpose(image_type, info) is not Purpose.TEST
+
+
+def may_be_on_sky(image_type: str, info: Mapping[str, Any]) -> bool:
+    """Return whether an exposure is meant to show the sky. Its pixels then decide, whatever its header says of the dome."""
+    if is_on_sky(image_type, info):
+        return True
+    return image_type in _SKY_TYPES and find_purpose(image_type, info) is not Purpose.TEST
 
 
 class RawWcs(FiniteFrozenModel):
@@ -159,6 +174,22 @@ class ExposureInfo(FrozenModel):
     assumption: str | None = Field(default=None, description="What was guessed about the file, and how to correct it.")
     telescope: str | None = Field(default=None, description="TELESCOP: the name of the telescope, or of its mount.")
     optics: Optics | None = Field(default=None, description="The focal length or the pixel scale in the header.")
+    declared_purpose: Purpose | None = Field(
+        default=None, description="The purpose that the camera's definition gives it."
+    )
+    other_pointings_deg: tuple[tuple[float, float], ...] = Field(
+        default=(), exclude=True, description="Other positions in the header, in case the first is stale; never stored."
+    )
+
+    @property
+    def purpose(self) -> Purpose:
+        """What the exposure is for."""
+        return find_purpose(self.image_type.value, vars(self))
+
+    @property
+    def is_anonymous_guider(self) -> bool:
+        """Whether it is a guider file whose header lacks the type or the start of its exposure."""
+        return self.is_guider and (self.begin is None or self.image_type is ImageType.UNKNOWN)
 
     def to_stored(self) -> dict[str, Any]:
         """Return the exposure's metadata as it is stored with results (``info``): JSON, without the detector's fields."""

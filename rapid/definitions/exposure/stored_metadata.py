@@ -46,7 +46,8 @@ class HeaderConflict:
     ----------
     code
         Stable name of the kind of contradiction: ``airmass``, ``altitude``, ``early_date``, ``site_longitude``,
-        ``site_radians`` or ``time_or_site``.
+        ``site_radians``, ``time_or_site``, ``detectors``, ``dome``, ``exposure_time``, ``filter``, ``image_type``,
+        ``pointing`` or ``sky_angle``.
     message
         One sentence with the values, and with the one that is used.
     """

@@ -4,7 +4,7 @@ Each translator serves a family of cameras, and a camera definition names one in
 `rapid.definitions.exposure.identity` and `rapid.definitions.exposure.header_values`. If the exposure or the detector is missing,
 they raise `HeaderError`; any other missing or impossible value becomes None.
 
-Units: FOCUSZ, the camera's focus offset, is in millimetres. PRESSURE is in hectopascal if it is below 10000, and in
+Units: FOCUSZ, the position of the hexapod or the focuser, is in millimetres. PRESSURE is in hectopascal if it is below 10000, and in
 pascal otherwise. Dates are TAI.
 """
 
@@ -16,6 +16,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.purposes import match_purpose
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.airmass_check import CheckedAirmass, TimeAndPointing, check_airmass, site_in_header
@@ -30,6 +31,7 @@ from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.moving_target import is_moving_target
 from rapid.definitions.exposure.naming import RawName
 from rapid.definitions.exposure.processed_files import find_origin
+from rapid.definitions.exposure.purpose import read_labels
 from rapid.definitions.exposure.raw_wcs import WCS_KEY, angle_from_wcs, read_wcs
 from rapid.definitions.exposure.readout_keys import (
     read_readout,
@@ -38,6 +40,13 @@ from rapid.definitions.exposure.readout_keys import (
     sensor_temperature_c,
 )
 from rapid.definitions.exposure.sky_position import Site
+from rapid.definitions.exposure.stale_cards import (
+    Position,
+    check_exposure_time,
+    is_science_with_stale_type,
+    list_pointings,
+    read_position,
+)
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import ConfigurationError, HeaderError
 
@@ -56,6 +65,7 @@ _TYPE_SPELLINGS = {
     ImageType.ACQ: ("ACQ", "ACQUISITION", "SNAPSHOT"),
     # Pocket pumping and Fe-55 X-ray tests resemble flats and darks, but must not go into a master flat or dark.
     ImageType.ENGTEST: ("ENGTEST", "ENGINEERING", "PPUMP", "FE55"),
+    ImageType.UNKNOWN: ("INDOME", "CBP"),
     **{kind: (kind.name,) for kind in (ImageType.FOCUS, ImageType.CWFS, ImageType.STUTTERED, ImageType.SPOT)},
 }
 _IMAGE_TYPES = {spelling: kind for kind, spellings in _TYPE_SPELLINGS.items() for spelling in spellings}
@@ -214,6 +224,9 @@ class Translator:
         image_type = self.image_type(values)
         if image_type is ImageType.BIAS and not has_rubin_headers(camera) and self._is_bias_doubtful(values, begin):
             image_type = ImageType.UNKNOWN
+        conflicts: dict[str, str] = {}
+        if has_rubin_headers(camera) and is_science_with_stale_type(values, conflicts):
+            image_type = ImageType.SCIENCE
         is_sky = image_type in {ImageType.SCIENCE, ImageType.ACQ}
         if is_sky and camera.headers.focus is not None and _FOCUS_TARGET.match(values.text("OBJECT") or ""):
             image_type = ImageType.FOCUS
@@ -225,10 +238,15 @@ class Translator:
         if exposure_time_s == 0.0 and image_type.is_sky and not has_rubin_headers(camera):
             exposure_time_s = None  # no image of the sky is that short
         physical_filter = self.physical_filter(values)
+        pointings = []
+        if has_rubin_headers(camera) and image_type.is_sky:
+            exposure_time_s = check_exposure_time(values, exposure_time_s, conflicts)
+            physical_filter = _check_filter(values, physical_filter, camera, conflicts)
+            pointings = list_pointings(values, conflicts)
         end = values.timestamp_tai("END")
         if begin and (end is None or end < begin):
             end = begin + timedelta(seconds=exposure_time_s) if exposure_time_s is not None else None
-        ra_deg, dec_deg = _read_pointing(values, image_type)
+        ra_deg, dec_deg = next(iter(pointings), None) or _read_pointing(values, image_type) or (None, None)
         wcs = None if has_rubin_headers(camera) or image_type.is_calibration else read_wcs(values, camera, detector)
         if wcs is not None and ra_deg is None:
             ra_deg, dec_deg = wcs.boresight_deg
@@ -248,10 +266,12 @@ class Translator:
         checked_airmass = CheckedAirmass()
         if not image_type.is_calibration:
             observation = TimeAndPointing(tai_to_utc(begin), exposure_time_s, ra_deg, dec_deg)
-            is_real_sky = image_type.is_sky and can_see_sky is not False and not is_simulated
+            is_idle = has_rubin_headers(camera) and ra_deg is None  # The camera is tested without the telescope.
+            is_real_sky = image_type.is_sky and can_see_sky is not False and not (is_simulated or is_idle)
             checked_airmass = _checked_airmass(values, observation, camera, is_real_sky=is_real_sky)
         if elevation_deg is None or "altitude" in checked_airmass.conflicts:
             elevation_deg = checked_airmass.altitude_deg
+        azimuth_deg = values.number("AZSTART", "AZ", low=-360.0, high=720.0)
         return ExposureInfo(
             camera=camera.name,
             **vars(identity),
@@ -278,7 +298,8 @@ class Translator:
             band=filter_to_band(physical_filter) or filter_to_band(values.text("FILTBAND")),
             ra_deg=ra_deg,
             dec_deg=dec_deg,
-            azimuth_deg=values.number("AZSTART", "AZ", low=-360.0, high=720.0),
+            other_pointings_deg=tuple(pointings[1:]),
+            azimuth_deg=None if azimuth_deg is None else azimuth_deg % 360.0,
             elevation_deg=elevation_deg,
             rotator_angle_deg=angle_deg,
             rotator_frame=_lower(values.text("ROTCOORD")),
@@ -293,7 +314,7 @@ class Translator:
             humidity_percent=values.number("HUMIDITY", low=0.0, high=100.0),
             detector_serial=(values.text("LSST_NUM", "DETSER") or detector.serial).removesuffix("-Dev") or None,
             simulated=is_simulated,
-            header_conflicts=checked_airmass.conflicts,
+            header_conflicts=conflicts | checked_airmass.conflicts,
             is_deliberately_defocused=image_type.is_sky and is_deliberately_defocused(values, camera.headers.defocus),
             is_moving_target=image_type.is_sky and is_moving_target(values),
             readout_mode=non_default_readout.name,
@@ -359,17 +380,24 @@ def _lower(text: str | None) -> str | None:
     return text.lower() if text else None
 
 
-def _read_pointing(values: HeaderValues, image_type: ImageType) -> tuple[float | None, float | None]:
-    """Return right ascension and declination, only as a pair, and only if the telescope tracked them."""
-    tracking = (values.text("TRACKSYS") or "RADEC").upper()
-    if image_type in {ImageType.BIAS, ImageType.FLAT} or tracking not in {"RADEC", "SIDEREAL"}:
-        return None, None
-    for ra_key, dec_key in (("RASTART", "DECSTART"), ("RA", "DEC"), ("RATEL", "DECTEL")):
-        ra = values.angle_deg(ra_key, low=-360.0, high=720.0, hours=True)
-        dec = values.angle_deg(dec_key, low=-90.0, high=90.0)
-        if ra is not None and dec is not None:
-            return ra % 360.0, dec
-    return None, None
+def _read_pointing(values: HeaderValues, image_type: ImageType) -> Position | None:
+    """Return right ascension and declination. An image of the sky keeps them whatever TRACKSYS says, which can be stale."""
+    is_tracking = (values.text("TRACKSYS") or "RADEC").upper() in {"RADEC", "SIDEREAL"}
+    if image_type in {ImageType.BIAS, ImageType.FLAT} or not (is_tracking or image_type.is_sky):
+        return None
+    key_pairs = ("RASTART", "DECSTART"), ("RA", "DEC"), ("RATEL", "DECTEL")
+    return next(filter(None, (read_position(values, *keys) for keys in key_pairs)), None)
+
+
+def _check_filter(
+    values: HeaderValues, physical_filter: str | None, camera: Camera, conflicts: dict[str, str]
+) -> str | None:
+    """Return the filter, or else the camera's filter of the band FILTBAND. If the two disagree, add that to ``conflicts``."""
+    band = values.text("FILTBAND")
+    filter_of_band = next((name for name in camera.filters if band and filter_to_band(name) == band), None)
+    if filter_of_band and physical_filter in camera.filters and filter_to_band(physical_filter) != band:
+        conflicts["filter"] = f"FILTER is {physical_filter}, but FILTBAND is {band}."
+    return physical_filter or filter_of_band
 
 
 def _checked_airmass(
@@ -446,6 +474,8 @@ def translate(
         changes["readout_mode"] = f"stack,{info.readout_mode}".removesuffix(",")
     elif info.image_type is ImageType.UNKNOWN and not has_rubin_headers(camera):
         changes["assumption"] = _UNTYPED_ASSUMPTION
+    if declared := match_purpose(camera.purposes, read_labels(info.image_type.value, vars(info))):
+        changes["declared_purpose"] = declared
     if early_date_warning is not None:
         changes["header_conflicts"] = {"early_date": early_date_warning, **info.header_conflicts}
     return info.model_copy(update=changes) if changes else info

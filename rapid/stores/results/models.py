@@ -13,9 +13,11 @@ from typing import Any
 from pydantic import ConfigDict, Field
 from pydantic.json_schema import SkipJsonSchema
 
-from payloads.verdict.verdict import Verdict
+from payloads.verdict.verdict import Judgement, Verdict
+from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.calib_conditions import CalibConditions
-from rapid.definitions.exposure.models import is_on_sky
+from rapid.definitions.exposure.models import is_on_sky, may_be_on_sky
+from rapid.definitions.exposure.purpose import Series, find_purpose, find_series
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.documents import Model, NoExtraFieldsModel
 
@@ -262,8 +264,21 @@ class ExposureSummary(NoExtraFieldsModel):
 
     @property
     def is_sky(self) -> bool:
-        """Whether the exposure is of the sky."""
-        return is_on_sky(self.image_type, self.info)
+        """Whether the exposure is of the sky: its header says so, or its verdict has overruled a closed dome."""
+        if is_on_sky(self.image_type, self.info):
+            return True
+        is_graded = self.verdict is not None and self.verdict.judgement is not Judgement.CANNOT_TELL
+        return is_graded and may_be_on_sky(self.image_type, self.info)
+
+    @property
+    def purpose(self) -> Purpose:
+        """What the exposure is for."""
+        return find_purpose(self.image_type, self.info)
+
+    @property
+    def series(self) -> Series | None:
+        """The series to which the exposure belongs."""
+        return find_series(self.image_type, self.info)
 
     @property
     def imported_from(self) -> str | None:

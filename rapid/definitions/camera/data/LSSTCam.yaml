@@ -52,3 +52,7 @@ known_faults:
   - {detector: R03_S11, amp: C00, source: "Dead; in badAmps of obs_lsst (config/lsstCam/isrLSST.py) since 2025-05-27."}
   - {detector: R03_S01, amp: C10, source: "Very poor charge transfer; in badAmps of obs_lsst on 2026-04-10."}
   - {detector: R42_S21, amp: C07, source: "Inconsistent gain and linearity; in badAmps of obs_lsst on 2026-04-10."}
+  - {detector: R30_S00, amp: C10, is_intermittent: true, source: "Dead in all tests through 2024 (SITCOMTN-148), but not in badAmps."}
+  - {detector: R01_S01, amp: C00, is_intermittent: true, source: "Dead in some tests through 2024 (SITCOMTN-148)."}
+  - {detector: R41_S21, amp: C02, is_intermittent: true, source: "A read noise of 60 to 145 electrons (SITCOMTN-148)."}
+  - {detector: R43_S20, amp: C14, is_intermittent: true, source: "A read noise of 60 to 145 electrons (SITCOMTN-148)."}

@@ -270,8 +270,8 @@ def test_known_errors_in_lsstcam_headers_are_corrected():
     assert night(20250423, 5, PROGRAM="BLOCK-417").program == "BLOCK-T417"
 
 
-def test_a_pointing_needs_both_angles_and_sidereal_tracking():
-    assert translate(lsstcam_header(TRACKSYS="AZEL")).ra_deg is None
+def test_a_pointing_needs_both_angles_and_survives_a_stale_tracking_system():
+    assert translate(lsstcam_header(TRACKSYS="AZEL")).ra_deg == 150.1
     assert translate(lsstcam_header(DECSTART="NaN", RA=10.0, DEC=-20.0)).ra_deg == 10.0
     text = translate(lsstcam_header(RASTART="10:00:00.0", DECSTART="-02:30:00"))
     assert (text.ra_deg, text.dec_deg) == (150.0, -2.5)
