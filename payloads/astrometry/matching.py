@@ -42,6 +42,11 @@ N_VOTING_CATALOGUE_STARS = 500
 """Number of brightest stars that vote, from the CCD and from the catalogue."""
 N_FIRST_VOTERS, N_FIRST_CANDIDATES = 24, 48
 """The same numbers for a first, quick vote. It decides if half of these stars agree."""
+N_DEEP_VOTERS, MAX_SATURATED_STARS = 60, 30_000
+"""Number of a CCD's stars that vote among the fainter stars of a catalogue, and the number of these that are searched.
+
+The bulge has 30 times the sky's mean density, or up to 20,000 saturated stars in and around a CCD of LSSTCam.
+"""
 
 
 @dataclass(frozen=True)
@@ -222,12 +227,29 @@ def _find_most_voted_offset(
     return _Vote(quantiles.medians(voters.T), len(voters), false_match_probability)
 
 
+def _vote_among_fainter_stars(
+    points: CoordinateArray, references: CoordinateArray, radius_arcsec: float, vote_radius_arcsec: float
+) -> _Vote | None:
+    """Try ever fainter parts of a catalogue, because in the Milky Way all of its brightest stars are saturated."""
+    first = N_VOTING_CATALOGUE_STARS // 2
+    while first + N_VOTING_CATALOGUE_STARS // 2 < min(len(references), MAX_SATURATED_STARS):
+        # The errors of the magnitudes spread the measured stars over a part that grows with the density.
+        last = first + max(N_VOTING_CATALOGUE_STARS, first // 2)
+        if vote := _find_most_voted_offset(
+            points[:N_DEEP_VOTERS], references[first:last], radius_arcsec, vote_radius_arcsec
+        ):
+            return vote
+        first = (first + last) // 2
+    return None
+
+
 def match_points(
     points: CoordinateArray,
     references: CoordinateArray,
     *,
     radius_arcsec: float,
     vote_radius_arcsec: float = VOTE_RADIUS_ARCSEC,
+    may_be_crowded: bool = False,
 ) -> PointMatch | None:
     """Find the shift, small rotation and scale that transform points to reference points.
 
@@ -239,6 +261,8 @@ def match_points(
         Maximum shift that is searched.
     vote_radius_arcsec
         Radius within which offsets count as the same shift. A smaller radius needs fewer stars, but exact positions.
+    may_be_crowded
+        Whether fainter references are tried too, if the brightest give no offset.
 
     Returns
     -------
@@ -251,6 +275,8 @@ def match_points(
     vote = _find_most_voted_offset(points[:N_FIRST_VOTERS], references[:N_FIRST_CANDIDATES], *radii)
     if vote is None or vote.n_votes < N_FIRST_VOTERS / 2:
         vote = _find_most_voted_offset(points[:N_VOTING_STARS], references[:N_VOTING_CATALOGUE_STARS], *radii)
+    if vote is None and may_be_crowded:
+        vote = _vote_among_fainter_stars(points, references, *radii)
     if vote is None:
         return None
     pairs, search = (np.zeros(0, np.intp), np.zeros(0, np.intp)), NeighbourSearch(references, max(MATCH_RADIUS_ARCSEC))
@@ -423,7 +449,7 @@ def match_at_pointing(
     references = project(catalogue.ra_deg, catalogue.dec_deg, **centre) / tolerance_scale
     scaled = points * scale / tolerance_scale
     radius = max(radius_arcsec / tolerance_scale, min(radius_arcsec, 20 * VOTE_RADIUS_ARCSEC))
-    match = match_points(scaled, references, radius_arcsec=radius)
+    match = match_points(scaled, references, radius_arcsec=radius, may_be_crowded=is_likely_orientation)
     if (
         match is None and is_likely_orientation
     ):  # clouds or frost may leave few stars; a smaller radius makes their match significant

@@ -20,10 +20,10 @@ from payloads.focus.defocus import beam_slope, defocus_from_diameter_um
 from payloads.focus.defocus import (
     focus_offset_um as focus_offset_um,  # re-exported for code that imports it from this module
 )
+from payloads.focus.intended_defocus import HEXAPOD_DEFOCUS_MM, find_camera_defocus_mm, get_sensor_defocus_mm
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.plugin import Metric, PayloadConfig
-from payloads.quality.mode import commanded_defocus_um
 from payloads.quality.sky import SkyBackground, SkyWorkspace, measure_sky
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.models import ExposureInfo
@@ -141,10 +141,10 @@ def measure_donuts(
         overlapping another are left out.
     """
     config = settings or DonutSettings()
-    commanded_um = commanded_defocus_um(info, detector)
-    expected_diameter_px = 0.0
-    if commanded_um is not None:
-        expected_diameter_px = 2.0 * abs(commanded_um) / 1000.0 * beam_slope(camera.f_ratio) / detector.pixel_mm
+    sensor_mm = get_sensor_defocus_mm(detector)
+    commanded_mm = sensor_mm + find_camera_defocus_mm(info, camera)
+    expected_mm = abs(commanded_mm) or HEXAPOD_DEFOCUS_MM * camera.has_hexapod
+    expected_diameter_px = 2.0 * expected_mm * beam_slope(camera.f_ratio) / detector.pixel_mm
     # Detection is quick and reliable if a donut is about ten binned pixels wide. Without a guess of the size, the
     # binning suits the smallest donut.
     bin_factor = int(np.clip(max(expected_diameter_px, 2.0 * config.min_diameter_px) / 12.0, 1, 16))
@@ -166,7 +166,12 @@ def measure_donuts(
             donuts.append(donut)
         if len(donuts) == config.n_max:
             break
-    return Donuts(tuple(_reject_outliers(donuts)), sky, commanded_um)
+    donuts = _reject_outliers(donuts)
+
+    if donuts and not sensor_mm:
+        measured_mm = float(np.median([donut.defocus_um for donut in donuts])) / 1000.0
+        commanded_mm = find_camera_defocus_mm(info, camera, measured_mm=measured_mm)
+    return Donuts(tuple(donuts), sky, 1000.0 * commanded_mm or None)
 
 
 def _measure_donut(

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Mapping, Sequence
 
 from payloads.focus.defocus import focus_offset_um
-from payloads.focus.pairs import FocusSide, focus_side
+from payloads.focus.pairs import DEFOCUS_PER_FOCUSZ, FocusSide, focus_side
 from payloads.focus.points import FocuserUnit
 from payloads.focus.sweep import ASSUMED_SCATTER, MIN_SWEEP_POINTS, FocusFit, fit_focus_sweep
 from payloads.measured import MeasuredExposure, Metric, as_finite_float
@@ -20,9 +20,21 @@ def focus_position_mm(summary: MeasuredExposure) -> float | None:
     return summary.metadata.focus_z_mm
 
 
-def find_focus_side(summary: MeasuredExposure) -> FocusSide | None:
+def find_focus_side(summary: MeasuredExposure, partner: MeasuredExposure | None = None) -> FocusSide | None:
     """Return the side of focus of an exposure; None if it is not a defocused image."""
-    return focus_side({**summary.info, "image_type": summary.image_type}, camera=summary.camera)
+    partner_z_mm = None if partner is None else focus_position_mm(partner)
+    return focus_side(
+        {**summary.info, "image_type": summary.image_type}, camera=summary.camera, partner_z_mm=partner_z_mm
+    )
+
+
+def measure_pair_defocus_mm(summary: MeasuredExposure, partner: MeasuredExposure | None) -> float | None:
+    """Return half the distance between the focus positions of a pair; None if one is unknown."""
+    own_mm = focus_position_mm(summary)
+    partner_mm = None if partner is None else focus_position_mm(partner)
+    if own_mm is None or partner_mm is None:
+        return None
+    return abs((own_mm - partner_mm) * DEFOCUS_PER_FOCUSZ.get(summary.camera, 1.0)) / 2.0
 
 
 class SweepPoints(NoExtraFieldsModel):
@@ -141,8 +153,10 @@ def compare_pair(summaries: Iterable[MeasuredExposure], camera: Camera) -> dict[
         Raised if the exposures are not one intra- and one extra-focal exposure with donuts.
     """
     exposure_and_diameter_by_side: dict[FocusSide, tuple[int, float]] = {}
-    for summary in summaries:
-        side = find_focus_side(summary)
+    members = list(summaries)
+    for summary in members:
+        farthest = max(members, key=lambda other: measure_pair_defocus_mm(summary, other) or 0.0)
+        side = find_focus_side(summary, farthest) or find_focus_side(summary)
         diameter = as_finite_float(summary.metrics.get(DIAMETER_METRIC))
         if side is None:
             raise PayloadError(

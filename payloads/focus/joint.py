@@ -12,12 +12,14 @@ import os
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 
 import cv2
 import numpy as np
 from numpy.typing import NDArray
 
 from payloads.focus.field import fit_field
+from payloads.focus.intended_defocus import DEFOCUS_TOLERANCE
 from payloads.focus.joint_documents import (
     DONUTS_PRODUCT,
     NOLL_INDICES,
@@ -229,6 +231,20 @@ def pack_pictures(pairs: list[FittedPair]) -> bytes:
     return file.getvalue()
 
 
+def _set_defocus(file: DonutFile, defocus_mm: float) -> DonutFile:
+    """Return the donuts of one half of a pair with the defocus that only the pair's two focus positions can give.
+
+    A defocus that the size of the donuts contradicts comes from a stale position, so only its sign is used.
+    """
+    donuts = []
+    for donut in file.donuts:
+        camera_mm = math.copysign(donut.stamp.camera_mm, defocus_mm)
+        if math.isclose(camera_mm, defocus_mm, rel_tol=DEFOCUS_TOLERANCE):
+            camera_mm = defocus_mm
+        donuts.append(replace(donut, stamp=replace(donut.stamp, camera_mm=camera_mm)))
+    return replace(file, donuts=tuple(donuts))
+
+
 def handle_request(line: str) -> str:
     """Return the `JointReport` for a `JointInput`, both as JSON. An empty request only prepares for the first fit."""
     if not line.strip():
@@ -238,6 +254,11 @@ def handle_request(line: str) -> str:
     files = {
         site.name: (from_fits(site.extra.read_bytes()), from_fits(site.intra.read_bytes())) for site in request.sites
     }
+    if defocus_mm := request.pair_defocus_mm:
+        files = {
+            name: (_set_defocus(extra, defocus_mm), _set_defocus(intra, -defocus_mm))
+            for name, (extra, intra) in files.items()
+        }
     report, pairs = fit_sites(files, n_pairs=request.n_pairs, budget_s=request.budget_s)
     if pairs:
         (request.folder / DONUTS_PRODUCT).write_bytes(pack_pictures(pairs))

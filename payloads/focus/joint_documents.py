@@ -58,6 +58,8 @@ class JointInput(NoExtraFieldsModel):
     n_pairs: int = Field(default=3, ge=1, description="Number of pairs per site, brightest first.")
     budget_s: float = Field(default=120.0, gt=0, description="Time after which no further pair is started [s].")
     folder: Path = Field(description="Folder for the file `DONUTS_PRODUCT`.")
+    pair_defocus_mm: float | None = None
+    """Half the distance between the focus positions of two exposures."""
 
 
 class SiteWavefront(NoExtraFieldsModel):

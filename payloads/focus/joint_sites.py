@@ -12,9 +12,10 @@ from payloads.focus.pairs import FocusSide
 from payloads.measured import MeasuredDetector, MeasuredExposure
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.purpose import find_series
 
 MAX_PARTNER_SEQ_DISTANCE = 2
-"""Maximum difference of sequence numbers in an intra/extra pair without a common group."""
+"""Maximum difference of sequence numbers in an intra/extra pair whose headers have no group."""
 
 StampKeys = dict[int, str]
 """The product keys of the files with fitted donuts, by detector id."""
@@ -56,20 +57,37 @@ def pair_sites(camera_name: str, extra: StampKeys, intra: StampKeys) -> dict[str
 def choose_partner(summary: MeasuredExposure, others: Iterable[ExposureT]) -> ExposureT | None:
     """Return the partner of a donut exposure on the other side of focus; None if there is none.
 
-    The partner is the nearest exposure in the same group. If there is none, it is the nearest one within
-    `MAX_PARTNER_SEQ_DISTANCE` sequence numbers. It must have the same filter.
+    It has the same series and the same filter. If a series has several pairs, they are formed in the order of taking.
     """
-    side = find_focus_side(summary)
-    partners = []
-    for other in others:
-        has_equal_group_id = summary.metadata.group_id == other.metadata.group_id
-        is_in_same_group = has_equal_group_id and summary.metadata.group_id is not None
-        id_distance = abs(other.exposure - summary.exposure)
-        if (
-            other.exposure != summary.exposure
-            and {side, find_focus_side(other)} == set(FocusSide)
-            and other.metadata.physical_filter == summary.metadata.physical_filter
-            and (is_in_same_group or id_distance <= MAX_PARTNER_SEQ_DISTANCE)
-        ):
-            partners.append((not is_in_same_group, id_distance, other))
-    return min(partners, key=lambda entry: entry[:2])[2] if partners else None
+    series = _name_series(summary)
+    members: dict[int, ExposureT] = {
+        other.exposure: other
+        for other in others
+        if other.exposure != summary.exposure
+        and other.image_type == summary.image_type
+        and other.metadata.physical_filter == summary.metadata.physical_filter
+        and _name_series(other) == series
+    }
+    in_order: list[MeasuredExposure] = sorted([summary, *members.values()], key=lambda member: member.exposure)
+
+    unpaired: MeasuredExposure | None = None
+    for member in in_order:
+        if unpaired is None or not _are_pair(unpaired, member, has_series=series is not None):
+            unpaired = member
+        elif member is summary:
+            return members[unpaired.exposure]
+        elif unpaired is summary:
+            return members[member.exposure]
+        else:
+            unpaired = None
+    return None
+
+
+def _name_series(summary: MeasuredExposure) -> str | None:
+    series = find_series(summary.image_type, summary.info)
+    return None if series is None else series.name
+
+
+def _are_pair(first: MeasuredExposure, second: MeasuredExposure, *, has_series: bool) -> bool:
+    is_near = has_series or second.exposure - first.exposure <= MAX_PARTNER_SEQ_DISTANCE
+    return is_near and {find_focus_side(first, second), find_focus_side(second, first)} == set(FocusSide)

@@ -1,7 +1,8 @@
 """Intra-/extra-focal pairs: the side of focus of an exposure, and whether its partner follows.
 
 The observatory's scripts write the side into the header's observation reason (``intra_...``, ``extra_...``). Otherwise the
-camera's focus position (FOCUSZ) decides: negative is intra-focal, except for the cameras in `FOCUSZ_REVERSED`.
+focus position (FOCUSZ) decides: the lower one of a pair is intra-focal, except for the cameras in `FOCUSZ_REVERSED`. Without
+the partner's position, the side is only a guess from the sign.
 
 Defocused images have the image type ``cwfs`` (curvature wavefront sensing).
 """
@@ -21,6 +22,9 @@ FOCUSZ_REVERSED = frozenset(camera for camera, factor in DEFOCUS_PER_FOCUSZ.item
 Auxiliary Telescope focuses with its secondary mirror, whose axis points at the primary. Source: the observatory's
 wavefront pipeline, which uses the same rule."""
 
+MIN_DEFOCUS_MM = 0.1
+"""Smallest deliberate defocus. A hexapod that only follows the elevation moves less between two exposures."""
+
 
 class FocusSide(StrEnum):
     """Side of focus."""
@@ -29,7 +33,7 @@ class FocusSide(StrEnum):
     EXTRA = "extra"
 
 
-def focus_side(info: Mapping[str, Any], *, camera: str = "") -> FocusSide | None:
+def focus_side(info: Mapping[str, Any], *, camera: str = "", partner_z_mm: float | None = None) -> FocusSide | None:
     """Return the side of focus of an exposure; None if it is not a defocused image.
 
     Parameters
@@ -38,6 +42,8 @@ def focus_side(info: Mapping[str, Any], *, camera: str = "") -> FocusSide | None
         The header values of the exposure, named as the fields of `ExposureInfo`.
     camera
         Name of the camera, for the direction of the focus position; the default is LSSTCam's direction.
+    partner_z_mm
+        The focus position of the other exposure of the pair, if it is known.
 
     Examples
     --------
@@ -53,10 +59,12 @@ def focus_side(info: Mapping[str, Any], *, camera: str = "") -> FocusSide | None
     for side in FocusSide:
         if side.value in reason:
             return side
-    z = header.focus_z_mm
-    if not z:
+    if header.focus_z_mm is None:
         return None
-    return FocusSide.INTRA if (z < 0) != (camera in FOCUSZ_REVERSED) else FocusSide.EXTRA
+    offset_mm = header.focus_z_mm - (partner_z_mm or 0.0)
+    if abs(offset_mm * DEFOCUS_PER_FOCUSZ.get(camera, 1.0)) < MIN_DEFOCUS_MM:
+        return None
+    return FocusSide.INTRA if (offset_mm < 0) != (camera in FOCUSZ_REVERSED) else FocusSide.EXTRA
 
 
 def awaits_partner(info: Mapping[str, Any], *, camera: str = "") -> bool:

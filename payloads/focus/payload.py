@@ -6,6 +6,7 @@ import numpy as np
 
 from payloads.focus.donut import DonutSettings, donut_columns, donut_metrics, measure_donuts, warm_up_donuts
 from payloads.plugin import Frame, PayloadConfig
+from payloads.quality.payload import ImageQuality, QualityConfig
 from payloads.quality.sky import SkyWorkspace
 
 
@@ -13,7 +14,8 @@ class DonutQuickLook:
     """Diameter, shape and defocus of the donuts of one detector.
 
     Writes the metrics of `payloads.focus.donut.donut_metrics`, ``sky_level_e``, ``sky_noise_e``,
-    ``n_saturated_px``, ``n_bad_px``, and the table ``donuts``.
+    ``n_saturated_px``, ``n_bad_px``, and the table ``donuts``. A science CCD without donuts gets the metrics of the
+    payload ``quality`` too, because it may be in focus.
     """
 
     name: ClassVar[str] = "donut"
@@ -23,6 +25,7 @@ class DonutQuickLook:
     def __init__(self, config: DonutSettings) -> None:
         self.config = config
         self._workspace = SkyWorkspace()
+        self._quality = ImageQuality(QualityConfig())
 
     def warm_up(self) -> None:
         """Load the kernels, before the first image arrives."""
@@ -58,3 +61,4 @@ class DonutQuickLook:
             }
         )
         frame.tables["donuts"] = donut_columns(measured)
+        self._quality.measure_stars_if_no_donuts(frame)

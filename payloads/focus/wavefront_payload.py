@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.focus.donut import Donut, DonutSettings, donut_columns, donut_metrics, measure_donuts, warm_up_donuts
+from payloads.focus.intended_defocus import get_sensor_defocus_mm
 from payloads.focus.joint_documents import NOLL_INDICES, STAMPS_PRODUCT
 from payloads.focus.model_errors import add_model_errors
 from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
@@ -17,8 +18,7 @@ from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.bands import find_band
 from payloads.quantiles import median
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle, rotate_to_focal_plane
-from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
-from rapid.definitions.exposure.models import ExposureInfo, ImageType
+from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import PayloadError
 
 
@@ -75,23 +75,11 @@ def cut_donut(
         sky_variance=max(scatter**2, 1.0) * bin_factor**2,
         pixel_m=detector.pixel_mm * 1e-3 * bin_factor,
         pixel_arcsec=camera.plate_scale_arcsec_per_mm * detector.pixel_mm * bin_factor,
-        # A positive height is towards the incoming light, so the half at -1.5 mm is the extra-focal one.
-        defocus_mm=-detector.z_mm if detector.purpose is DetectorPurpose.WAVEFRONT else 0.0,
+        defocus_mm=get_sensor_defocus_mm(detector),
         camera_mm=camera_mm,
         thx_rad=math.radians(float(y_deg)),
         thy_rad=math.radians(float(x_deg)),
     )
-
-
-def camera_defocus_mm(info: ExposureInfo, detector: Detector) -> float:
-    """Return the intended defocus of the camera [mm], positive beyond focus.
-
-    This is FOCUSZ, except for a corner sensor of a sky image. There FOCUSZ is the assumed position of focus, and the
-    sensor measures the deviation from it.
-    """
-    if detector.purpose is DetectorPurpose.WAVEFRONT and info.image_type is not ImageType.CWFS:
-        return 0.0
-    return info.focus_z_mm or 0.0
 
 
 class Wavefront:
@@ -150,7 +138,7 @@ class Wavefront:
                 donut,
                 camera=frame.camera,
                 detector=frame.detector,
-                camera_mm=camera_defocus_mm(frame.info, frame.detector),
+                camera_mm=measured.commanded_um / 1000.0 - get_sensor_defocus_mm(frame.detector),
                 bin_factor=self.config.bin_factor,
             )
             if stamp is None:

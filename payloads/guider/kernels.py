@@ -46,6 +46,16 @@ def measure_background(stamp: NDArray[np.float32]) -> tuple[float, float]:
     return level, MAD_TO_SIGMA * float(np.median(np.abs(stamp - level)))
 
 
+def subtract_column_bias(stamps: NDArray[np.float32]) -> NDArray[np.float32]:
+    """Return stamps of shape (n, ny, nx) without the bias of each column, which is far higher in the first few.
+
+    It is measured in the darker half of the rows, so that a star does not raise it.
+    """
+    mean = stamps.mean(axis=0)
+    darker_rows = np.argsort(mean.sum(axis=1))[: max(len(mean) // 2, 1)]
+    return np.asarray(stamps - np.median(mean[darker_rows], axis=0), dtype=np.float32)
+
+
 def find_star(
     stamps: NDArray[np.float32], *, threshold_sigma: float = 5.0, blur_px: float = 1.5
 ) -> tuple[float, float] | None:

@@ -8,7 +8,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.gaussian import SIGMA_TO_FWHM
-from payloads.guider.kernels import StarPosition, find_star, fit_line, measure_star
+from payloads.guider.kernels import StarPosition, find_star, fit_line, measure_star, subtract_column_bias
 from payloads.guider.movie import cut_out_star, make_movie
 from payloads.guider.view import StampView
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
@@ -59,7 +59,7 @@ class GuiderTrend:
             raise PayloadError("the stamps of the guider file have different sizes")
         images = np.stack([stamp.image for stamp in stamps])
         time_s = read_stamp_times(stamps)
-        stars = self._track_star(images)
+        stars = self._track_star(subtract_column_bias(images))
         pixel_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
         orientation = StampView.from_header(frame.detector, frame.header)
         centroids = np.array([(star.x_px, star.y_px) if star else (np.nan, np.nan) for star in stars])

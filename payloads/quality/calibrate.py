@@ -2,6 +2,7 @@
 
 import math
 import os
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -25,11 +26,13 @@ from payloads.astrometry.matching import (
     field_angles,
     fit_affine_to_wcs,
     fit_wcs_distortion,
+    match_at_pointing,
     solve_astrometry,
     unproject,
 )
 from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
 from payloads.astrometry.plate_solving import PlateSolver, StarsAround, can_be_plate_solved
+from payloads.astrometry.sky_angle import solve_sky_angle
 from payloads.plugin import Frame, Metric
 from payloads.quality.bands import find_wavelength_nm, photometric_band
 from payloads.quality.brightest import list_brightest_stars
@@ -38,6 +41,7 @@ from payloads.quality.photometry import MAG_PER_LN
 from payloads.quality.pointing_metrics import describe_discrepancy, make_astrometry_metrics, make_plate_solver_metrics
 from payloads.quality.zero_point import ReferenceValues, ZeroPoint, fit_zero_point
 from payloads.quality.zero_point_metrics import make_zero_point_metrics
+from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.sky_folder import GAIA_FOLDER, SKY_FOLDER_VARIABLE
 from rapid.errors import ConfigurationError, StoreError
 
@@ -255,6 +259,10 @@ class StarCalibrator:
                 options: dict[str, Any] = {"radius_arcsec": self._max_pointing_error_arcsec, "distortion": distortion}
                 solution = solve_astrometry(camera, detector, pointing, x_px, y_px, stars_around, **options)
             n_in_field = max(n_stars_per_query, default=None)
+            if solution is None and pointing is not None and stars_around is not None and has_rubin_headers(camera):
+                angles_deg = field_angles(camera, detector, x_px, y_px, distortion)
+                solution = self._solve_despite_stale_card(frame, pointing, angles_deg, stars_around, metrics)
+                n_in_field = n_stars_per_query[-1] if solution else n_in_field
             if solution is None and can_be_plate_solved(camera):
                 find_brightest = partial(_find_brightest, frame, quality)
                 solution = self._solver.solve(
@@ -281,6 +289,34 @@ class StarCalibrator:
         if solution is not None:
             metrics["calibration_note"] = metrics["calibration_note"] or describe_discrepancy(solution, frame)
         return solution, band
+
+    def _solve_despite_stale_card(
+        self,
+        frame: Frame,
+        pointing: Pointing,
+        angles_deg: CoordinateArray,
+        stars_around: StarsAround,
+        metrics: dict[str, Metric],
+    ) -> AstrometricSolution | None:
+        """Try the header's other positions, and then any angle. Add a note on what was wrong to the metrics."""
+        camera, detector = frame.camera, frame.detector
+        for ra_deg, dec_deg in frame.info.other_pointings_deg:
+            other = replace(pointing, ra_deg=ra_deg, dec_deg=dec_deg)
+            radius_arcsec = self._max_pointing_error_arcsec
+            if solution := match_at_pointing(
+                camera, detector, other, angles_deg, stars_around, radius_arcsec=radius_arcsec
+            ):
+                metrics["pointing_note"] = (
+                    f"RASTART and DECSTART are wrong; the stars are at {ra_deg:.3f}°, {dec_deg:+.3f}°."
+                )
+                return solution
+
+        if frame.info.rotator_angle_deg is None:
+            metrics["sky_angle_note"] = "ROTPA is empty."
+        if solution := solve_sky_angle(camera, detector, pointing, angles_deg, stars_around):
+            angle_deg = (solution.pointing.angle_deg - solution.match.rotation_deg) % 360.0
+            metrics["sky_angle_note"] = f"ROTPA is wrong or empty; the stars give {angle_deg:.0f}°."
+        return solution
 
     def _photometry_metrics(
         self,

@@ -20,7 +20,7 @@ from payloads.quality.cutouts import draw_cutouts
 from payloads.quality.false_stars import drop_false_stars, is_blank
 from payloads.quality.margins import mask_margin
 from payloads.quality.measure import QualityResult, QualitySettings, measure_quality
-from payloads.quality.mode import MeasurementMode, choose_mode
+from payloads.quality.mode import MeasurementMode, choose_mode, may_show_donuts
 from payloads.quality.overview import make_overview, measure_extended_fraction
 from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
 from payloads.quality.sky import SkyBackground, SkyWorkspace, choose_bin_factor, measure_sky
@@ -31,6 +31,7 @@ from payloads.quality.telescope_motion import measure_displaced_flux, measure_te
 from payloads.quality.trails import find_trails_among_streaks
 from payloads.quality.zero_point import PACKAGED_VALUES_PATH, load_reference_values
 from payloads.raw.seams import measure_seams
+from rapid.definitions.camera.models import DetectorPurpose
 
 PSF_METRICS = (
     "psf_fwhm_arcsec",
@@ -64,7 +65,7 @@ class QualityConfig(PayloadConfig):
     """Settings for measuring image quality."""
 
     mode: MeasurementMode | None = Field(
-        default=None, description="Kind of measurement; None: chosen by image type and defocus."
+        default=None, description="Kind of measurement; None: chosen by the image type and by what the image shows."
     )
     n_max_stars: int = Field(
         default=200, ge=5, description="Number of brightest candidates whose moments are measured."
@@ -149,7 +150,26 @@ class ImageQuality:
         PayloadError
             Raised if no payload has assembled the image yet.
         """
-        mode = self.config.mode or choose_mode(frame.info, frame.camera, frame.detector, frame.header)
+        mode = self.config.mode or choose_mode(frame.info, frame.detector, frame.header)
+        self._measure(frame, mode)
+        if self.config.mode is not None:
+            return
+        if mode is MeasurementMode.DONUT:
+            self.measure_stars_if_no_donuts(frame)
+        elif may_show_donuts(frame.metrics, frame.camera):
+            self._measure(frame, MeasurementMode.DONUT)
+            if not frame.metrics["n_donuts"]:
+                frame.metrics["quality_mode"] = mode.value
+
+    def measure_stars_if_no_donuts(self, frame: Frame) -> None:
+        """Measure the stars of a science CCD on which the expected donuts were not found."""
+        if frame.metrics["n_donuts"] or frame.detector.purpose is not DetectorPurpose.SCIENCE:
+            return
+        self._measure(frame, MeasurementMode.PHOTO)
+        if not frame.metrics.get("n_psf_stars"):
+            frame.metrics["quality_mode"] = MeasurementMode.DONUT.value
+
+    def _measure(self, frame: Frame, mode: MeasurementMode) -> None:
         if mode is not MeasurementMode.PHOTO:
             frame.use_all_rows()
         frame.metrics["quality_mode"] = mode.value
@@ -166,7 +186,7 @@ class ImageQuality:
                 self._measure_sky_only(frame, frame.image)
             elif reason := full_frame_reason(frame, sky):
                 frame.use_all_rows()
-                self.run(frame)
+                self._measure(frame, mode)
                 frame.metrics["all_rows_note"] = reason
         else:
             self._measure_sky_only(frame, frame.image)

@@ -8,6 +8,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.mask import SAT, SUSPECT
 from payloads.quality.bright_pixels import SMOOTHING_FILTER, SMOOTHING_VARIANCE
 from payloads.quality.footprints import MIN_CONTRAST
 from payloads.quality.morphology import Morphology
@@ -124,8 +125,14 @@ class StarSearch:
         n_max = max(self.min_psf_stars, round(self.n_max_stars * min(1.0, WIDE_HALF_PX / half_size_px) ** 2))
         for min_snr in self.snr_steps:
             candidate_indices = choose_candidates(
-                sources, min_snr=min_snr, pixel_noise=noise, n_max=n_max, half_size_px=half_size_px, shape=self.shape
+                sources,
+                min_snr=min_snr,
+                pixel_noise=noise,
+                n_max=len(sources),
+                half_size_px=half_size_px,
+                shape=self.shape,
             )
+            candidate_indices = self._skip_saturated(candidate_indices, n_max)[:n_max]
             x, y = sources.x[candidate_indices], sources.y[candidate_indices]
             stars = self._measure_moments(x, y, half_size_px, sigma_px)
             if self.added_variance:
@@ -135,6 +142,16 @@ class StarSearch:
             if np.count_nonzero(stars.is_psf) >= self.min_psf_stars:
                 break
         return stars
+
+    def _skip_saturated(self, indices: NDArray[np.intp], n_max: int) -> NDArray[np.intp]:
+        """Leave out sources with a saturated pixel near their centre. In the Milky Way they would use up all candidates."""
+        if self.mask is None or len(indices) <= n_max:
+            return indices
+        near = np.arange(-2, 3)
+        rows = np.rint(self.sources.y[indices]).astype(np.intp)[:, None, None] + near[:, None]
+        columns = np.rint(self.sources.x[indices]).astype(np.intp)[:, None, None] + near
+        is_saturated = (self.mask[rows, columns] & (SAT | SUSPECT)).any(axis=(1, 2))
+        return np.asarray(indices[~is_saturated])
 
     def _measure_moments(
         self, x: NDArray[np.float64], y: NDArray[np.float64], half_size_px: int, sigma_px: float

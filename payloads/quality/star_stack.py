@@ -55,13 +55,13 @@ def _find_peaks(sky: SkyBackground, sources: Sources, mask: NDArray[np.int32] | 
     side = 2 * round(0.25 * fwhm_px / block_px) + 1
     heights: dict[complex, float] = {}
     # A cluster of hot pixels or a cosmic ray is narrower than the stars, and would cut their light out of the stack.
-    sources = sources.select(np.flatnonzero(sources.sigma_px > 0.3 * fwhm_px)[:MAX_CANDIDATES])
+    sources = sources.select(np.flatnonzero(sources.sigma_px > 0.3 * fwhm_px))
     # In a deep exposure, the brightest sources are all saturated, and would leave too few stars for a clean stack.
     is_usable = np.ones(len(sources), np.bool_)
     if mask is not None:
         centres = np.ravel_multi_index((sources.y.astype(np.intp), sources.x.astype(np.intp)), mask.shape, mode="clip")
         is_usable = (mask.flat[centres] & (SAT | SUSPECT)) == 0
-    sources = sources.select(np.flatnonzero(np.cumsum(is_usable) <= N_CANDIDATES))
+    sources = sources.select(np.flatnonzero(np.cumsum(is_usable) <= N_CANDIDATES)[-MAX_CANDIDATES:])
     for x, y, major_px in zip(sources.x.tolist(), sources.y.tolist(), sources.major_px.tolist(), strict=True):
         radius = math.ceil(min(major_px, 3.0 * NEAR_FWHM * fwhm_px) / block_px) + side // 2
         x0, y0 = max(int(x / block_px) - radius, 0), max(int(y / block_px) - radius, 0)

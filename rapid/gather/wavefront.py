@@ -12,7 +12,7 @@ from pathlib import Path
 
 import structlog
 
-from payloads.focus.exposures import find_focus_side
+from payloads.focus.exposures import find_focus_side, measure_pair_defocus_mm
 from payloads.focus.joint_documents import (
     DONUTS_PRODUCT,
     PARTNER_METRIC,
@@ -82,7 +82,9 @@ def _find_sites(
         return {}
     own_stamps, partner_stamps = (find_stamp_keys(results.results_of(half)) for half in (summary, partner))
     extra, intra = (
-        (own_stamps, partner_stamps) if find_focus_side(summary) is FocusSide.EXTRA else (partner_stamps, own_stamps)
+        (own_stamps, partner_stamps)
+        if find_focus_side(summary, partner) is FocusSide.EXTRA
+        else (partner_stamps, own_stamps)
     )
     return pair_sites(summary.camera, extra, intra)
 
@@ -124,15 +126,21 @@ class WavefrontStep:
         if partner is not None:
             summary.metrics[PARTNER_METRIC] = partner.exposure
         if partner is None or partner.exposure < summary.exposure:
-            self._fit(summary, sites, products)
+            self._fit(summary, sites, products, measure_pair_defocus_mm(summary, partner))
             return
         # Workers take the newest exposure first, so the earlier exposure of a pair may finish last. The result is always
         # stored with the later exposure.
         draft = partner.model_copy(update={"metrics": {PARTNER_METRIC: summary.exposure}, "products": {}})
-        self._fit(draft, sites, products)
+        self._fit(draft, sites, products, measure_pair_defocus_mm(summary, partner))
         add_to_published(partner, results, products, metrics=draft.metrics, products=draft.products)
 
-    def _fit(self, summary: ExposureSummary, sites: dict[str, tuple[str, str]], products: ProductsStore) -> None:
+    def _fit(
+        self,
+        summary: ExposureSummary,
+        sites: dict[str, tuple[str, str]],
+        products: ProductsStore,
+        pair_defocus_mm: float | None,
+    ) -> None:
         with tempfile.TemporaryDirectory(prefix="rapid-wavefront-") as name:
             folder = Path(name)
             inputs = []
@@ -143,7 +151,13 @@ class WavefrontStep:
                     path.write_bytes(products.get(key))
                     files.append(path)
                 inputs.append(SiteInput(name=site, extra=files[0], intra=files[1]))
-            request = JointInput(sites=inputs, n_pairs=self._n_pairs, budget_s=self._budget_s, folder=folder)
+            request = JointInput(
+                sites=inputs,
+                n_pairs=self._n_pairs,
+                budget_s=self._budget_s,
+                folder=folder,
+                pair_defocus_mm=pair_defocus_mm,
+            )
             report = asyncio.run(self._run(request))
             if report is None:
                 summary.metrics["wavefront_note"] = "the joint fit failed; see the gather's log"

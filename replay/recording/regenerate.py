@@ -8,6 +8,7 @@ from functools import lru_cache
 
 import numpy as np
 
+from payloads.focus.intended_defocus import find_camera_defocus_mm
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.naming import raw_key
@@ -29,6 +30,8 @@ DEFAULT_SKY_E_S = 30.0
 DEFAULT_FLAT_E = 20_000.0
 """Sky and flat levels for exposures of which only the header is known [electron/px/s, electron/px]."""
 
+MAX_SWEEP_OFFSET_MM = 0.5
+"""Largest focus position of a sweep that is simulated as a defocus."""
 STARS_PER_MM2 = 0.08
 """Density of stars for exposures of which only the header is known: about 130 on a CCD of 4 cm."""
 
@@ -61,6 +64,7 @@ def plan_exposure_from_header(info: ExposureInfo, detectors: tuple[int, ...], ca
     level_e = DEFAULT_SKY_E_S * time_s if sees_sky else DEFAULT_FLAT_E if info.image_type is ImageType.FLAT else 0.0
     area_mm2 = float(np.median([np.prod(detector.focal_plane_size_mm) for detector in camera.detectors]))
     is_donut = info.image_type is ImageType.CWFS
+    is_sweep_about_zero = info.image_type is ImageType.FOCUS and abs(info.focus_z_mm or 0.0) < MAX_SWEEP_OFFSET_MM
     return PlannedExposure(
         exposure_id=info.exposure_id,
         obs_id=info.obs_id,
@@ -84,7 +88,9 @@ def plan_exposure_from_header(info: ExposureInfo, detectors: tuple[int, ...], ca
         level_e=level_e,
         seeing_arcsec=info.seeing_arcsec if info.seeing_arcsec and info.seeing_arcsec > 0 else 0.8,
         focus_z_mm=info.focus_z_mm or 0.0,
-        defocus_mm=(info.focus_z_mm or 0.0) if is_donut else 0.0,
+        # FOCUSZ is a position, which says nothing about the sharpness of an image.
+        best_focus_mm=0.0 if is_sweep_about_zero else info.focus_z_mm or 0.0,
+        defocus_mm=find_camera_defocus_mm(info, camera) if camera.has_hexapod else (info.focus_z_mm or 0.0) * is_donut,
         # Seed the stars with the target's name, so that exposures of one field have the same stars.
         field_seed=stable_hash(info.object_name or info.group_id or info.obs_id),
         stars_per_detector=max(round(STARS_PER_MM2 * area_mm2), 12) if sees_sky else 0,

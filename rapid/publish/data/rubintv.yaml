@@ -26,7 +26,8 @@ columns:
     - {name: LST, sources: [sky.sidereal_time_h], digits: 5}
     - {name: Ecliptic Longitude (deg), sources: [sky.ecliptic_longitude_deg], digits: 5}
     - {name: Ecliptic Latitude (deg), sources: [sky.ecliptic_latitude_deg], digits: 4}
-    - {name: Rotator angle, sources: [info.rotator_angle_deg]}
+    - {name: Sky angle, sources: [info.rotator_angle_deg]}
+    - {name: Rotator angle, sources: [sky.rotator_deg], digits: 4}
     - {name: Vignetting minimum, sources: [info.vignetting]}
     - {name: Focus Z, sources: [info.focus_z_mm]}
     - {name: DIMM Seeing, sources: [info.seeing_arcsec], digits: 3}

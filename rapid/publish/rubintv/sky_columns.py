@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any
 
+from payloads.focus.observatory_frame import physical_rotator_deg
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.sky_position import Site
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -13,7 +14,9 @@ from rapid.definitions.exposure.times import leap_seconds
 OBLIQUITY_DEG = 23.43928
 """Obliquity of the ecliptic at J2000."""
 
-SKY_SOURCES = frozenset({"sidereal_time_h", "hour_angle_h", "ecliptic_longitude_deg", "ecliptic_latitude_deg"})
+SKY_SOURCES = frozenset(
+    {"sidereal_time_h", "hour_angle_h", "ecliptic_longitude_deg", "ecliptic_latitude_deg", "rotator_deg"}
+)
 """The names that a column's source ``sky.NAME`` can have."""
 
 
@@ -38,4 +41,7 @@ def compute_sky_values(info: Mapping[str, Any], camera: Camera) -> dict[str, flo
         z = z_equatorial * math.cos(obliquity) - y_equatorial * math.sin(obliquity)
         values["ecliptic_longitude_deg"] = math.degrees(math.atan2(y, x)) % 360.0
         values["ecliptic_latitude_deg"] = math.degrees(math.atan2(z, math.hypot(x, y)))
+    rotator_deg = physical_rotator_deg(info, camera) if camera.has_hexapod else metadata.rotator_position_deg
+    if rotator_deg is not None:
+        values["rotator_deg"] = rotator_deg
     return values

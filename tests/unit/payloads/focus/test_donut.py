@@ -12,9 +12,10 @@ from payloads.focus.donut import (
     defocus_from_diameter_um,
     focus_offset_um,
 )
+from payloads.focus.intended_defocus import find_camera_defocus_mm, get_sensor_defocus_mm
 from payloads.focus.payload import DonutQuickLook
 from payloads.mask import BAD
-from payloads.quality.mode import MeasurementMode, commanded_defocus_um
+from payloads.quality.mode import MeasurementMode
 from payloads.quality.payload import ImageQuality, QualityConfig
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import PayloadError
@@ -84,9 +85,21 @@ def test_the_sign_of_an_uncommanded_defocus_is_unknown():
 @pytest.mark.parametrize(("half", "expected"), [("R00_SW0", 1500.0), ("R00_SW1", -1500.0)], ids=["extra", "intra"])
 def test_wavefront_half_sensors_are_on_either_side_of_focus(half, expected):
     detector = load_camera("LSSTCam").by_name[half]
-    assert commanded_defocus_um(make_frame(None, detector=detector.id).info, detector) == expected
-    moved = make_frame(None, detector=detector.id, focus_z_mm=0.2)
-    assert commanded_defocus_um(moved.info, detector) == pytest.approx(expected + 200.0)
+    assert 1000 * get_sensor_defocus_mm(detector) == expected
+
+
+@pytest.mark.parametrize(
+    ("image_type", "reason", "measured_mm", "expected_mm"),
+    [
+        ("science", None, 1.5, 0.0),
+        ("cwfs", "intra", 1.45, -1.5),
+        ("cwfs", "extra", 1.55, 1.5),
+        ("cwfs", "extra", 8.0, 8.0),
+    ],
+)
+def test_the_position_of_the_hexapod_is_no_defocus(image_type, reason, measured_mm, expected_mm):
+    frame = make_frame(None, image_type=image_type, reason=reason, focus_z_mm=-1.7)
+    assert find_camera_defocus_mm(frame.info, frame.camera, measured_mm=measured_mm) == expected_mm
 
 
 def test_the_offset_of_a_pair_is_half_the_difference_of_their_defocus():

@@ -8,8 +8,9 @@ import pytest
 
 from payloads.focus.defocus import defocus_from_diameter_um
 from payloads.focus.donut import measure_donuts
+from payloads.focus.intended_defocus import find_camera_defocus_mm
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp, fit_wavefront
-from payloads.quality.mode import MeasurementMode, choose_mode, commanded_defocus_um
+from payloads.quality.mode import MeasurementMode, choose_mode
 from rapid.definitions.exposure.models import ImageType
 from replay.simulated.render import donut_template
 from tests.support.traced_donuts import N_PIXELS, nominal_telescope, trace_donut, wavefront_um, with_mirror_figure
@@ -116,10 +117,10 @@ def test_the_focus_position_of_latiss_moves_the_secondary_mirror(focus_z_mm):
     telescope = batoid.Optic.fromYaml("AuxTel.yaml").withGloballyShiftedOptic("M2", [0.0, 0.0, focus_z_mm * 1e-3])
     beam = {"optic": telescope, "wavelength": 632e-9, "theta_x": 0.0, "theta_y": 0.0}
     edge = telescope.trace(batoid.RayVector.fromStop(0.6, 0.0, **beam))
-    frame = make_frame(None, camera="LATISS", detector=0, focus_z_mm=focus_z_mm)
+    frame = make_frame(None, camera="LATISS", detector=0, focus_z_mm=focus_z_mm, image_type=ImageType.CWFS)
     size_um = defocus_from_diameter_um(2e5 * abs(edge.x[0]), f_ratio=frame.camera.f_ratio, pixel_mm=0.01)
-    commanded_um = commanded_defocus_um(frame.info, frame.detector)
+    commanded_um = 1000 * find_camera_defocus_mm(frame.info, frame.camera)
     assert abs(commanded_um) == pytest.approx(size_um, rel=0.08)
     assert np.sign(commanded_um) == -np.sign(focus_z_mm)
     in_focus = make_frame(None, camera="LATISS", detector=0, focus_z_mm=0.3, image_type=ImageType.SCIENCE)
-    assert choose_mode(in_focus.info, in_focus.camera, in_focus.detector) is MeasurementMode.PHOTO
+    assert choose_mode(in_focus.info, in_focus.detector) is MeasurementMode.PHOTO

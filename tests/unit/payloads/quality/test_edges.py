@@ -148,14 +148,14 @@ def test_the_image_is_not_modified():
         pytest.param({"image_type": ImageType.BIAS}, 94, MeasurementMode.SKIP, id="bias"),
         pytest.param({"image_type": ImageType.FLAT}, 94, MeasurementMode.SKIP, id="flat"),
         pytest.param({"image_type": ImageType.CWFS}, 94, MeasurementMode.DONUT, id="curvature wavefront sensing"),
-        pytest.param({"focus_z_mm": -1.5}, 94, MeasurementMode.DONUT, id="camera 1.5 mm from focus"),
+        pytest.param({"focus_z_mm": -3.2}, 94, MeasurementMode.PHOTO, id="hexapod far from zero"),
         pytest.param({}, 192, MeasurementMode.DONUT, id="wavefront half in focus"),
         pytest.param({"physical_filter": "empty_1~holo4_003"}, 94, MeasurementMode.SPECTRUM, id="behind a hologram"),
     ],
 )
 def test_headers_choose_what_is_measured(info_fields, detector, mode):
     frame = make_frame(EMPTY_SKY, detector=detector, **info_fields)
-    assert choose_mode(frame.info, frame.camera, frame.detector) is mode
+    assert choose_mode(frame.info, frame.detector) is mode
 
 
 def test_a_calibration_exposure_only_says_that_it_was_skipped():
