@@ -10,6 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.calib_pixels import CalibPixels
+from payloads.calib_stats.illumination import measure_illumination
 from payloads.calib_stats.kernels import MIN_GOOD_PIXELS, NO_MASK, measure_region, sum_moments
 from payloads.combine.kernels import N_SIGMA
 from payloads.isr.calib_rows import CalibRows, make_calib_rows, read_calib_row
@@ -19,12 +20,10 @@ from payloads.kernel import kernel
 from payloads.mask import CR, NOT_FOR_STATISTICS
 from payloads.measured import as_finite_float
 from payloads.plugin import CalibPlane, Frame, Metric
+from payloads.verification.measures import find_readout_corner
 from rapid.definitions.camera.models import Amp
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
-
-CORNER_PX = 200
-"""Side of the measured readout corner [px], as in the LSST package cp_verify; half the amp if that is smaller."""
 
 ROW_STEP = 16
 """Step between the rows that are used for the level of a flat."""
@@ -157,11 +156,8 @@ def _equalise_colour_noise(frame: Frame, residual: NDArray[np.float32] | None) -
 
 def _readout_corner(amp: Amp) -> tuple[int, int, int, int]:
     """Return the box of the pixels that are read first."""
-    box = amp.trimmed
-    width, height = min(CORNER_PX, box.width // 2), min(CORNER_PX, box.height // 2)
-    x0 = box.x1 - width if amp.flip_x else box.x0
-    y0 = box.y1 - height if amp.flip_y else box.y0
-    return x0, y0, x0 + width, y0 + height
+    corner = find_readout_corner(amp)
+    return corner.x0, corner.y0, corner.x1, corner.y1
 
 
 def _calib_variance(frame: Frame, amp: Amp, level: float) -> float | None:
@@ -173,13 +169,25 @@ def _calib_variance(frame: Frame, amp: Amp, level: float) -> float | None:
     variance = calib_variance.measure_median(*amp.trimmed.slices) * _calib_to_electrons(frame, level) ** 2
     if _is_input_of_calib(frame, calib):
         variance *= len(calib.inputs) / (len(calib.inputs) - 1)  # the variance of the mean of the other inputs
-    bias = frame.calibs.get("bias") if "bias" in frame.applied else None
-    if bias is not None and bias.variance_pixels is not None and bias.inputs and calib.bias_inputs:
-        # The master bias's noise cancels if the dark was built with the same bias, and partly if the two share inputs.
+    bias = frame.calibs.get("bias")
+    if bias is not None and bias.inputs and calib.bias_inputs and (bias_variance := _bias_variance(frame, amp)):
+        # The master bias's noise cancels if the dark was built with the same bias from darks of this length. It cancels
+        # partly if the lengths differ, or if two biases share inputs.
+        input_time_s = calib.table.get(amp.name, {}).get("input_harmonic_time_s")
+        scale = _calib_to_electrons(frame, level) / input_time_s if input_time_s else 1.0
         n_common = len(set(bias.inputs) & set(calib.bias_inputs))
-        bias_variance_factor = 1.0 + (len(bias.inputs) - 2 * n_common) / len(calib.bias_inputs)
-        variance += bias_variance_factor * bias.variance_pixels.measure_median(*amp.trimmed.slices)
+        variance += bias_variance * (
+            1.0 + (scale**2 * len(bias.inputs) - 2 * scale * n_common) / len(calib.bias_inputs)
+        )
     return variance if math.isfinite(variance) else None
+
+
+def _bias_variance(frame: Frame, amp: Amp) -> float | None:
+    """Return the variance of a pixel of the master bias that was subtracted [electron squared]; None if unknown."""
+    bias = frame.calibs.get("bias") if "bias" in frame.applied else None
+    if bias is None or bias.variance_pixels is None:
+        return None
+    return as_finite_float(bias.variance_pixels.measure_median(*amp.trimmed.slices))
 
 
 def add_residuals(
@@ -191,7 +199,8 @@ def add_residuals(
     itself adds to a pixel's variance), ``cr_noise_e`` (scatter of all pixels but
     cosmic rays and bad ones, not clipped), ``amp_corner_e``, and ``read_noise_expected_e`` with ``read_noise_source``:
     ptc, bias (for cameras without overscan) or camera. A flat of an amplifier with an uncertain gain also gets
-    ``residual_gain_ratio``: the gain that was measured in the inputs of the master flat, over the gain in use.
+    ``residual_gain_ratio``: the gain that was measured in the inputs of the master flat, over the gain in use. A dark
+    gets ``residual_bias_variance_e2``, and a flat the metrics of `payloads.calib_stats.illumination.measure_illumination`.
     """
     if frame.image is None:
         return
@@ -243,6 +252,10 @@ def add_residuals(
         amp_metrics["residual_stdev_e"] = statistics.stdev * gain if statistics else None
         amp_metrics["residual_n_px"] = statistics.n_used if statistics else 0
         amp_metrics["residual_calib_variance_e2"] = _calib_variance(frame, amp, statistics.mean if statistics else 0.0)
+        if frame.info.image_type is ImageType.DARK:
+            amp_metrics["residual_bias_variance_e2"] = _bias_variance(frame, amp)
+        if flat is not None and statistics is not None and not has_colour_filters(frame.header):
+            amp_metrics |= measure_illumination(residual, flat.pixels, amp, statistics)
         if statistics is not None:
             float_max = float(np.finfo(np.float32).max)
             mask_bits = NO_MASK if mask is None else mask

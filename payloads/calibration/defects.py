@@ -259,6 +259,8 @@ class BuildDefects:
                 "defect_fraction": n_in_amp / amp_bits.size,
                 "unmasked_outlier_fraction": float(marginal_fraction),
             }
+            if amp.name in frame.camera.list_faulty_amps(frame.detector.name):
+                continue  # Its defects are marked, but they do not count against the detector.
             n_defects += n_in_amp
             n_pixels += amp_bits.size
             n_bad_columns += n_columns

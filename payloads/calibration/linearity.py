@@ -10,13 +10,13 @@ from pydantic import Field
 
 from payloads.calibration.ptc import TABLE_IMAGE
 from payloads.calibration.sequence import calibrate_each, load_input_exposures
-from payloads.combine.inputs import refuse_input
+from payloads.combine.inputs import ValidityConfig, refuse_input
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.isr.linearity import correct, make_linearity_splines
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics
 from payloads.mask import CR, NOT_FOR_STATISTICS
-from payloads.plugin import Frame, PayloadConfig
+from payloads.plugin import Frame
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
@@ -32,7 +32,7 @@ MIN_LEVEL_FRACTION = 0.02
 """Fraction of the brightest level below which deviations in percent come from the lamp rather than from the amp."""
 
 
-class LinearityConfig(PayloadConfig):
+class LinearityConfig(ValidityConfig):
     """Selection and calibration of the exposures."""
 
     min_levels: int = Field(default=MIN_LEVELS, ge=3, description="Minimum number of distinct exposure times.")
@@ -206,6 +206,7 @@ class BuildLinearity:
         PayloadError
             Raised if there are too few levels, or if an exposure has no exposure time.
         """
+        frame.valid_from = self.config.valid_from
         inputs = load_input_exposures(
             frame, calib_name="a linearity", image_types={ImageType.FLAT}, min_count=self.config.min_levels
         )

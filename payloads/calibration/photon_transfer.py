@@ -233,6 +233,12 @@ def fit_photon_transfer(
             return None
         deviations = np.abs(residuals(fit.x, np.ones(len(mean), dtype=bool))[: len(mean)])
         inliers = keep & (deviations <= max(N_SIGMA, 5.0 * MAD_TO_SIGMA * float(np.median(deviations[keep]))))
+        # A vignetted amplifier saturates only in part. Its highest pair then bends the whole curve, and is no outlier.
+        highest = int(np.argmax(np.where(keep, mean, -np.inf)))
+        is_bent = np.median(deviations[keep]) > N_SIGMA and np.count_nonzero(keep) > MIN_POINTS + 1
+        if is_bent and not has_turnoff:
+            inliers = keep & (np.arange(len(mean)) != highest)
+            has_turnoff = True
         if (inliers == keep).all():
             break
         keep = inliers

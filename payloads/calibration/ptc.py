@@ -17,11 +17,12 @@ from payloads.calibration.photon_transfer import (
     measure_pair,
 )
 from payloads.calibration.sequence import InputExposure, calibrate_each, find_flat_pairs, load_input_exposures
+from payloads.combine.inputs import ValidityConfig
 from payloads.isr.overscan_noise import overscan_variance_factor
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import CR, NOT_FOR_STATISTICS
 from payloads.measured import as_finite_float
-from payloads.plugin import Frame, PayloadConfig
+from payloads.plugin import Frame
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Amp
 from rapid.definitions.exposure.models import ImageType
@@ -31,7 +32,7 @@ TABLE_IMAGE = np.zeros((1, 1), dtype=np.float32)
 """Placeholder for the image of a calib that is a table."""
 
 
-class PtcConfig(PayloadConfig):
+class PtcConfig(ValidityConfig):
     """Calibration and measurement of the pairs."""
 
     min_pairs: int = Field(default=4, ge=3, description="Minimum number of pairs of flats.")
@@ -80,6 +81,7 @@ class BuildPtc:
         PayloadError
             Raised if there are too few pairs, or if the exposures are not flats of this detector.
         """
+        frame.valid_from = self.config.valid_from
         config = self.config
         inputs = load_input_exposures(
             frame, calib_name="gains", image_types={ImageType.FLAT}, min_count=2 * config.min_pairs

@@ -60,13 +60,13 @@ def load_input_exposures(
 
 
 def find_flat_pairs(inputs: list[InputExposure]) -> list[tuple[InputExposure, InputExposure]]:
-    """Return pairs of flats: successive ones with equal exposure time and filter."""
+    """Return pairs of flats: successive ones with equal requested time and filter."""
     unpaired: list[InputExposure] = []
     pairs = []
     for input_exposure in inputs:
-        time_s = input_exposure.info.exposure_time_s or 0.0
+        time_s = input_exposure.info.requested_time_s or input_exposure.info.exposure_time_s or 0.0
         for index, other in enumerate(unpaired):
-            other_time_s = other.info.exposure_time_s or 0.0
+            other_time_s = other.info.requested_time_s or other.info.exposure_time_s or 0.0
             is_same_time = abs(time_s - other_time_s) <= EXPOSURE_TIME_TOLERANCE * max(time_s, other_time_s)
             if is_same_time and input_exposure.info.physical_filter == other.info.physical_filter:
                 pairs.append((unpaired.pop(index), input_exposure))

@@ -1,8 +1,20 @@
 """Check that the exposures from which a calib is built belong together."""
 
-from payloads.plugin import EXCLUDED, Frame
+from datetime import datetime
+
+from pydantic import Field
+
+from payloads.plugin import EXCLUDED, Frame, PayloadConfig
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import PayloadError
+
+
+class ValidityConfig(PayloadConfig):
+    """The setting that the builds of calibs share."""
+
+    valid_from: datetime | None = Field(
+        default=None, description="Start of the calib's validity [TAI]; that of its newest exposure if left out."
+    )
 
 
 def refuse_input(info: ExposureInfo, problem: str) -> PayloadError:

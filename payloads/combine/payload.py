@@ -12,7 +12,6 @@ defects in the finished dark and flat.
 from abc import abstractmethod
 from contextlib import ExitStack
 from dataclasses import dataclass, field
-from datetime import datetime
 from typing import ClassVar
 
 import numpy as np
@@ -20,7 +19,7 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads.combine.contamination import count_stars, measure_uneven_light
-from payloads.combine.inputs import check_detector, record_calibration, refuse_input
+from payloads.combine.inputs import ValidityConfig, check_detector, record_calibration, refuse_input
 from payloads.combine.kernels import combine_clipped, prepare_input
 from payloads.combine.pairs import measure_pair_gains, measure_pair_scatter
 from payloads.combine.stack import ImageStack
@@ -32,7 +31,7 @@ from payloads.isr.statistics import clipped_statistics, measure_region
 from payloads.isr.steps import INVALID_PIXEL_PLANES
 from payloads.mask import BAD, NO_DATA
 from payloads.measured import as_finite_float
-from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame, PayloadConfig
+from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.exposure.calib_conditions import CalibConditions
@@ -41,16 +40,13 @@ from rapid.definitions.exposure.masters import BIAS_ALREADY_SUBTRACTED
 from rapid.errors import PayloadError
 
 
-class BuildConfig(PayloadConfig):
+class BuildConfig(ValidityConfig):
     """The number of exposures for a calib, and the corrections applied to each."""
 
     min_inputs: int = Field(default=2, ge=1, description="Minimum number of exposures for a calib.")
     crosstalk: bool = Field(default=True, description="Correct crosstalk if there is a calib.")
     linearity: bool = Field(default=True, description="Correct non-linearity if there is a calib.")
     parallel_overscan: bool = Field(default=True, description="Subtract each column's overscan level.")
-    valid_from: datetime | None = Field(
-        default=None, description="Start of the calib's validity [TAI]; that of its newest exposure if left out."
-    )
 
 
 @dataclass
@@ -270,7 +266,9 @@ class _BuildBase:
                 "input_level_mean_electron": float(np.mean(inputs.levels)),
                 "input_level_scatter_electron": float(np.std(inputs.levels)),
                 "n_pixels_without_input": int(np.count_nonzero(is_unexpectedly_missing)),
-                "n_clipped_fraction": _clipped_fraction(counts[::16], stack.n_images, known_bad),
+                "n_clipped_fraction": _clipped_fraction(
+                    counts[::16], stack.n_images, _add_faulty_amps(known_bad, frame)
+                ),
             }
         )
         if excluded:
@@ -334,6 +332,17 @@ class BuildDark(_BuildBase):
         if not time_s:
             raise refuse_input(frame.info, "has no dark time")
         return time_s
+
+    def _add_extra_metrics(self, frame: Frame, stack: ImageStack, layout: AmpLayout, inputs: _InputStatistics) -> None:  # noqa: ARG002 - as the base class
+        """Record the lengths of the inputs, on which the noise that remains in a dark depends."""
+        times_s = np.array(inputs.scales)
+        scales = self._compute_scale(frame, 0.0) / times_s
+        for name in frame.amps.keys() - frame.excluded_amps.keys():
+            frame.amps[name] |= {
+                "input_harmonic_time_s": float(1.0 / np.mean(1.0 / times_s)),
+                "input_scale_mean": float(np.mean(scales)),
+                "input_scale_mean_square": float(np.mean(scales**2)),
+            }
 
     def _measure_contamination(self, frame: Frame, image: NDArray[np.float32]) -> None:
         frame.metrics["uneven_light_e_per_s"] = measure_uneven_light(image)
@@ -433,6 +442,15 @@ class BuildFlat(_BuildBase):
             frame.amps[name]["gain_pair_electron_per_adu"] = (
                 float(ratio * nominal_gains[name]) if np.isfinite(ratio) and "ptc" not in frame.calib_ids else None
             )
+
+
+def _add_faulty_amps(known_bad: NDArray[np.bool_], frame: Frame) -> NDArray[np.bool_]:
+    """Mark the amplifiers with a known fault in place, so that they do not count against their detector."""
+    faulty_amps = frame.camera.list_faulty_amps(frame.detector.name)
+    for amp in frame.detector.amps:
+        if amp.name in faulty_amps:
+            known_bad[amp.trimmed.slices] = True
+    return known_bad
 
 
 def _clipped_fraction(counts: NDArray[np.int32], n_images: int, known_bad: NDArray[np.bool_]) -> float:

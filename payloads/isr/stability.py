@@ -17,8 +17,8 @@ WINDOW_ROWS = 30
 """Number of rows on both sides of a step whose means are compared."""
 MIN_WINDOW_ROWS = 8
 """Minimum window for which shifts are searched [rows]."""
-MIN_STEP_SIGMA = 5.0
-"""Minimum height of a shift in standard errors. Noise alone gives a false shift in about one amplifier in a thousand."""
+MIN_STEP_SIGMA = 6.0
+"""Minimum height of a shift in standard errors. At 5, noise alone would give three false shifts in each image of LSSTCam."""
 MIN_STEP_ADU = 0.25
 """Minimum height of a shift [ADU]. Smaller ones are harmless, because subtracting the row's level removes them."""
 LEVEL_RESOLUTION_ADU = 0.5

@@ -79,6 +79,8 @@ def extract_trended_values(result: TrendedResult, info: Mapping[str, Any], *, is
         image_type=result.image_type,
         condition=format_condition(result.image_type, physical_filter, exposure_time_s, is_build=is_build),
     )
+    if "purpose" in result.metrics:  # An experiment says nothing about the usual values.
+        return numbers
     for amp, row in {"": result.metrics, **result.amps}.items():
         for name, value in row.items():
             number = as_finite_float(value)

@@ -5,8 +5,9 @@ required, the calib is then not certified.
 """
 
 import math
+import statistics
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from payloads.measured import MeasuredDetector, Metric
 from payloads.verification.measures import (
@@ -32,6 +33,7 @@ from payloads.verification.models import (
     worst_outcome,
 )
 from payloads.verification.thresholds import Threshold, Thresholds, to_date
+from rapid.definitions.camera.geometry import corners_mm
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 
@@ -57,6 +59,10 @@ class VerificationTarget:
         Whether a single calibration exposure or a new calib is verified.
     inputs
         For a calib: the ids of its exposures, including the one that it is checked with.
+    faulty_amps
+        The amplifiers with a known fault, each with its description. They are not tested.
+    n_detectors
+        Number of the camera's science CCDs, each of which can fail a test by chance.
     """
 
     camera: str
@@ -68,6 +74,9 @@ class VerificationTarget:
     physical_filter: str | None = None
     dark_time_s: float | None = None
     inputs: tuple[int, ...] = ()
+    faulty_amps: Mapping[str, str] = field(default_factory=dict)
+    n_detectors: int = 1
+    lacks_bias: bool = False
 
     @property
     def n_inputs(self) -> int:
@@ -75,8 +84,10 @@ class VerificationTarget:
         return len(self.inputs)
 
 
-def compare_with_limits(value: Statistic, threshold: Threshold) -> Measurement:
+def compare_with_limits(value: Statistic, threshold: Threshold, *, n_trials: int = 1) -> Measurement:
     """Compare one value with its limits.
+
+    If a test is made ``n_trials`` times, the allowance for chance grows so that a false alarm stays about as rare.
 
     Examples
     --------
@@ -95,7 +106,10 @@ def compare_with_limits(value: Statistic, threshold: Threshold) -> Measurement:
         if total_error <= 0:
             return Measurement(outcome=Outcome.NOT_MEASURED, note="its error is not known")
         statistic, error = statistic / total_error, None
-    allowance = threshold.chance_sigma * error if error is not None and math.isfinite(error) else 0.0
+    chance_sigma = (
+        math.sqrt(threshold.chance_sigma**2 + 2.0 * math.log(max(n_trials, 1))) if threshold.chance_sigma else 0.0
+    )
+    allowance = chance_sigma * error if error is not None and math.isfinite(error) else 0.0
     outcome = Outcome.PASS
     if threshold.error is not None and threshold.error.excess(statistic) > allowance:
         outcome = Outcome.FAIL
@@ -136,7 +150,8 @@ def verify_detector(
         )  # fmt: skip
         return {test: entry for test, entry in entries.items() if is_applicable(test, target.kind, metrics)}
 
-    excluded = {name: str(row["excluded"]) for name, row in amps.items() if row.get("excluded")}
+    excluded = dict(target.faulty_amps)
+    excluded |= {name: str(row["excluded"]) for name, row in amps.items() if row.get("excluded")}
     levels = [
         level for name, row in amps.items() if name not in excluded and (level := get_number(row, "residual_mean_e"))
     ]
@@ -161,12 +176,15 @@ def verify_detector(
             subject=target.subject,
             kind=target.kind,
             dark_time_s=target.dark_time_s,
-            level_e=math.fsum(levels) / len(levels) if levels else None,
+            level_e=statistics.median(levels) if levels else None,
             n_inputs=target.n_inputs,
+            lacks_bias=target.lacks_bias,
         )
         row = measured_values[amp.name] = {}
         for test, threshold in limits_for(Scope.AMP, amp=amp).items():
-            measurement = compare_with_limits(AMP_MEASURES[target.kind][test](amp_inputs), threshold)
+            measurement = compare_with_limits(
+                AMP_MEASURES[target.kind][test](amp_inputs), threshold, n_trials=target.n_detectors
+            )
             test_limits = threshold.limits(target.subject)
             if amp.is_guess and test in ELECTRONICS_TESTS.get(target.kind, ()):
                 measurement, test_limits = _as_warning(measurement), test_limits.model_copy(update={"required": False})
@@ -279,6 +297,14 @@ def combine_verifications(
     )
 
 
+def _is_vignetted(camera: Camera, detector_name: str) -> bool:
+    """Return whether a CCD reaches beyond the evenly lit field, so that its level cannot be compared with the others."""
+    if camera.unvignetted_radius_deg is None or detector_name not in camera.by_name:
+        return False
+    radius_mm = max(math.hypot(*corner) for corner in corners_mm(camera.by_name[detector_name]))
+    return radius_mm * camera.plate_scale_arcsec_per_mm / 3600.0 > camera.unvignetted_radius_deg
+
+
 def combine_detector_results(
     results: Iterable[MeasuredDetector],
     *,
@@ -295,7 +321,7 @@ def combine_detector_results(
             continue
         verifications.append(Verification.from_stored(result.verification))
         level = get_number(result.metrics, "mean_e")
-        if level is not None:
+        if level is not None and not _is_vignetted(camera, result.detector_name):
             levels[result.detector_name] = level
     return combine_verifications(
         verifications,

@@ -80,6 +80,7 @@ def report_exposure(
             "verify_outcome": verdict.outcome.value,
             "verify_n_amps": verdict.n_amps,
             "verify_n_failed_amps": verdict.n_failed_amps,
+            "verify_n_warnings": warning_counts.total(),
             "verify_failures": format_failures(verdict.failures),
             "verify_warnings": ", ".join(f"{test} {n}" for test, n in warning_counts.most_common(MAX_FAILURES_LISTED)),
             **_explain_main_test(verdict, list(verifications.values()), camera),

@@ -30,11 +30,17 @@ The median of a few integer pixel values scatters more than the formula for cont
 """
 
 
+CORNER_PX = 200
+"""Side of the measured readout corner [px], as in the LSST package cp_verify; half the amp if that is smaller."""
+
 MIN_WORKING_NOISE_RATIO = 0.8
 """Lowest ratio of a working amplifier's read noise to its nominal one. Less noise indicates a dead amplifier."""
 
 OFFSET_DRIFT_E = 3.0
 """Typical drift of the offset within a night for a camera without overscan [electron]."""
+
+BIAS_STRUCTURE_E = 1.5
+"""Typical level that remains of the bias after the overscan is subtracted [electron]."""
 
 OFFSET_SLOPE_E = 20.0
 """Typical difference of the offset between the two halves of a sensor [electron]."""
@@ -81,9 +87,11 @@ class AmpInputs:
     metrics
         Metrics of the amp from `payloads.calib_stats.payload`; for a new calib, also the metrics of its build.
     level_e
-        Mean of all amps' levels in the detector [electron]; None if unknown.
+        Median of all amps' levels in the detector [electron]; None if unknown.
     n_inputs
         Number of exposures in the calib if this exposure is one of them; otherwise 0.
+    lacks_bias
+        Whether no master bias was subtracted.
     """
 
     metrics: Mapping[str, Metric]
@@ -93,6 +101,7 @@ class AmpInputs:
     dark_time_s: float | None = None
     level_e: float | None = None
     n_inputs: int = 0
+    lacks_bias: bool = False
 
     def number(self, name: str) -> float | None:
         """Return a metric if it is a finite number."""
@@ -145,8 +154,13 @@ def _variance_after_subtraction(inputs: AmpInputs, variance: float) -> float:
     of the calib is added.
     """
     if inputs.n_inputs > 1:
-        return variance * (1.0 - 1.0 / inputs.n_inputs)
-    return variance + (inputs.number("residual_calib_variance_e2") or 0.0)
+        # Darks are scaled to this one's length, and so are their noise and that of the master bias in them.
+        scale = inputs.number("input_scale_mean") or 1.0
+        squared_scale = inputs.number("input_scale_mean_square") or 1.0
+        bias_variance = (1.0 - scale) ** 2 * (inputs.number("residual_bias_variance_e2") or 0.0)
+        return variance * (1.0 + (squared_scale - 2.0) / inputs.n_inputs) + bias_variance
+    magnification = inputs.number("residual_flat_factor") or 1.0
+    return variance + (inputs.number("residual_calib_variance_e2") or 0.0) * magnification**2
 
 
 def _has_certified_noise(inputs: AmpInputs) -> bool:
@@ -195,6 +209,28 @@ def _residual_mean(inputs: AmpInputs) -> Statistic:
     return Statistic(mean, mean_error(inputs.amp, stdev, n_px), is_in_standard_errors=True)
 
 
+def _corner_offset(inputs: AmpInputs) -> Statistic:
+    offset = inputs.number("amp_corner_e")
+    if offset is None:
+        return Statistic(note="too few good pixels in the corner")
+    stdev = inputs.number("residual_stdev_e") or inputs.number("stdev_e")
+    if stdev is None:
+        return Statistic(offset)
+    corner = find_readout_corner(inputs.amp)
+    return Statistic(
+        offset, mean_error(inputs.amp.model_copy(update={"trimmed": corner}), stdev, corner.width * corner.height)
+    )
+
+
+def find_readout_corner(amp: Amp) -> Box:
+    """Return the box of the pixels that are read first."""
+    box = amp.trimmed
+    width, height = min(CORNER_PX, box.width // 2), min(CORNER_PX, box.height // 2)
+    x0 = box.x1 - width if amp.flip_x else box.x0
+    y0 = box.y1 - height if amp.flip_y else box.y0
+    return Box(x0=x0, y0=y0, width=width, height=height)
+
+
 def _gain_ratio(inputs: AmpInputs) -> float:
     """Return the gain measured in pairs of flats over the gain in use; 1 if the latter is trusted.
 
@@ -215,7 +251,10 @@ def _excess_noise(inputs: AmpInputs) -> Statistic:
         return Statistic(note="the read noise is not known")
     signal_e = 0.0
     if inputs.kind == "flat":
-        signal_e = max(mean, 0.0) / _gain_ratio(inputs)
+        # Flat-fielding magnifies the noise where the light is vignetted.
+        magnification = inputs.number("residual_flat_factor") or 1.0
+        signal_e = max(mean, 0.0) * magnification / _gain_ratio(inputs) + (magnification**2 - 1.0) * read_noise**2
+        stdev = math.sqrt(max(stdev**2 - (inputs.number("residual_gradient_variance_e2") or 0.0), 0.0))
     elif inputs.kind == "dark":
         # Add the noise of the subtracted dark current.
         signal_e = max(inputs.number("mean_e") or 0.0, 0.0)
@@ -328,9 +367,14 @@ def _dark_current(inputs: AmpInputs) -> Statistic:
     value = inputs.number(name)
     if value is None:
         return Statistic(note="there is no dark time")
-    # Without overscan, the level drifts between the biases and the darks.
-    drift = 0.0 if inputs.amp.has_overscan else OFFSET_DRIFT_E / max(inputs.dark_time_s or 1.0, 0.1)
-    return Statistic(value, drift or None)
+    time_s = max(inputs.dark_time_s or 1.0, 0.1)
+    if not inputs.amp.has_overscan:  # The level drifts between the biases and the darks.
+        return Statistic(value, OFFSET_DRIFT_E / time_s)
+
+    error_e = mean_error(inputs.amp, inputs.number("stdev_e") or 0.0, inputs.number("n_used_px") or math.inf)
+    if inputs.lacks_bias:
+        error_e = math.hypot(error_e, BIAS_STRUCTURE_E)
+    return Statistic(value, error_e / time_s or None)
 
 
 def _level_relative_to_detector(inputs: AmpInputs) -> Statistic:
@@ -354,7 +398,7 @@ _UNLIT_IMAGE_MEASURES: dict[str, Callable[[AmpInputs], Statistic]] = {
     **_EVERY_IMAGE_MEASURES,
     "MEAN": _residual_mean,
     "CR_NOISE": _cosmic_ray_noise,
-    "AMP_CORNER": _metric("amp_corner_e", "too few good pixels in the corner"),
+    "AMP_CORNER": _corner_offset,
     "BIAS_SHIFTS": _metric("n_bias_shifts"),
 }
 

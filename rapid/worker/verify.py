@@ -70,6 +70,8 @@ class CalibVerifier:
         kind = pipeline.verifies
         if kind is None or run.info.image_type.value != kind or run.info.is_guider:
             return None
+        if run.info.purpose.is_experiment:
+            run.result.metrics["purpose"] = run.info.purpose.value  # This keeps it out of the trends.
         target = self._describe_verification_target(run, kind, Subject.EXPOSURE, ())
         return self._record_verification(
             run, verify_detector(target, run.result.metrics, run.result.amps, self._load_thresholds())
@@ -165,6 +167,9 @@ class CalibVerifier:
             physical_filter=info.physical_filter if calib_kind(kind).is_per_filter else None,
             dark_time_s=info.dark_time_s or info.exposure_time_s,
             inputs=inputs,
+            faulty_amps=run.frame.camera.list_faulty_amps(detector.name),
+            lacks_bias="bias" not in run.result.provenance.calibs,
+            n_detectors=len(run.frame.camera.science_ids),
         )
 
     @staticmethod

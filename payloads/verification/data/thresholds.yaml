@@ -6,7 +6,8 @@
 #   required      the subjects that cannot pass if this value cannot be measured (default: master calibs)
 #   floor         for a test whose value is in standard errors: a minimum error, added in quadrature
 #   overscan      only for amps with (true) or without (false) an overscan; without one, bias drift is not corrected
-#   chance_sigma  a value must exceed a limit by more than this many standard errors to count (default 3)
+#   chance_sigma  a value must exceed a limit by more than this many standard errors to count (default 3); for N CCDs,
+#                 2 ln N is added to its square
 thresholds:
   # Bias and dark
   - test: MEAN
@@ -42,6 +43,16 @@ thresholds:
     error: {low: -10, high: 10}
     floor: 20
     reason: "Without an overscan, offset and dark current follow the temperature."
+    valid_from: 1990-01-01
+  - test: MEAN
+    kinds: [bias, dark]
+    cameras: [LSSTCam]
+    physical_types: [E2V]
+    unit: standard errors
+    warn: {low: -5, high: 5}
+    error: {low: -14, high: 14}
+    floor: 0.5
+    reason: "The bias of 51 e2v amplifiers wanders by up to 4 ADU, or 6 electrons (SITCOMTN-148). That must not fail even if the parallel overscan misses it."
     valid_from: 1990-01-01
   - test: NOISE
     kinds: [bias, dark]

@@ -78,8 +78,9 @@ def test_an_ideal_flat_of_a_thousand_electrons_passes_though_it_has_read_noise()
     ("kind", "change", "test", "outcome"),
     [
         ("bias", {"residual_mean_e": 0.3}, "MEAN", Outcome.PASS),
-        ("bias", {"residual_mean_e": 3.0}, "MEAN", Outcome.FAIL),
-        ("bias", {"residual_mean_e": -3.0}, "MEAN", Outcome.FAIL),
+        ("bias", {"residual_mean_e": 3.0}, "MEAN", Outcome.WARN),
+        ("bias", {"residual_mean_e": 9.0}, "MEAN", Outcome.FAIL),
+        ("bias", {"residual_mean_e": -9.0}, "MEAN", Outcome.FAIL),
         ("bias", {"residual_stdev_e": 0.0}, "NOISE", Outcome.FAIL),
         ("bias", {"residual_stdev_e": 7.0}, "NOISE", Outcome.FAIL),
         ("bias", {"cr_noise_e": 9.0}, "CR_NOISE", Outcome.FAIL),
