@@ -149,6 +149,7 @@ def import_calibs(
     from rapid.outside.butler.lazy_import import close_butler, daf_butler
     from rapid.outside.butler.repository import open_reader
     from rapid.stores.calibs.store import CalibStore
+    from rapid.stores.results.registry import IMPORT_NOTE
 
     if Path(repository).suffix.lower() in {".fits", ".fit", ".fts", ".fz", ".xisf"}:
         advice = "a master of another program needs no import: copy it into the folder of the raws"
@@ -169,7 +170,7 @@ def import_calibs(
                     kind=calib.kind, camera=stores.camera.name, detector=calib.detector.id,
                     image=read_image(butler, calib), physical_filter=calib.physical_filter,
                     valid_from=calib.valid_from, valid_to=calib.valid_to, certified_by=whoami(),
-                    note=f"imported from {calib.ref.run}, dataset {calib.ref.id}",
+                    note=f"{IMPORT_NOTE}{calib.ref.run}, dataset {calib.ref.id}",
                 )  # fmt: skip
             except (RapidError, OSError, ValueError) as error:
                 n_failed += 1

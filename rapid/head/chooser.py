@@ -111,13 +111,16 @@ class ProcessingChooser:
         """
         control_document = await self._control_source.read()
         control_state = control_document.state
-        exposure_index, self._n_exposures_seen = self._n_exposures_seen, self._n_exposures_seen + 1
+        # The choice is made again when a CCD follows such a guider, and the exposure must count only once.
+        is_final = not info.is_anonymous_guider
+        exposure_index = self._n_exposures_seen
+        self._n_exposures_seen += is_final
         phase = 0
         if control_state.visit_mode is not VisitMode.CONSTANT:
             with contextlib.suppress(PatternError):  # logged below
                 n_phases = parse_pattern(control_state.pattern).phases(self._camera, control_state.patterns)
                 phase = choose_phase(control_state.visit_mode, exposure_index, n_phases)
-        is_newest = chronological_key(info.exposure_id) > self._newest_exposure_key
+        is_newest = is_final and chronological_key(info.exposure_id) > self._newest_exposure_key
         if is_newest:
             self._newest_exposure_key = chronological_key(info.exposure_id)
             clock = await self._job_queue.time()

@@ -24,6 +24,7 @@ from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import RapidError
 from rapid.head.decide import ProcessingChoice
+from rapid.head.header_vote import HeaderVote
 from rapid.outside.arrival.arrival_filter import RawRelation, compare_raws
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.fingerprint import hash_uri
@@ -95,8 +96,11 @@ class ArrivingExposure:
     raws: dict[RawKey, RawHeader] = field(default_factory=dict)
     """The raws with their headers. For an old exposure, only the latest arrivals are kept."""
 
-    first_raw: RawHeader | None = None
-    """The raw that came first, or the latest one that replaced an earlier raw. It provides the exposure's metadata."""
+    headers: HeaderVote = field(default_factory=HeaderVote)
+    """The vote on its metadata. A raw that replaces an earlier one begins a new vote."""
+
+    enqueued_info: ExposureInfo | None = None
+    """The metadata with which its batches were last enqueued."""
 
     stamp: ArrivalStamp | None = None
     """Whether it is live or old, and its place in time; None until it is enqueued."""
@@ -132,12 +136,22 @@ class ArrivingExposure:
 
     @property
     def info(self) -> ExposureInfo | None:
-        """Metadata from the first raw; None if only the list of sensors has arrived."""
-        return self.first_raw.info if self.first_raw else None
+        """Its metadata; None if only the list of sensors has arrived."""
+        return self.headers.info
+
+    @property
+    def main_raw(self) -> RawHeader | None:
+        """The raw that provides its metadata."""
+        return self.headers.winner
+
+    def forget_headers_before(self, replacement: RawHeader) -> None:
+        """Begin a new vote with a raw that was retaken or corrected, unless it is only a guider's."""
+        if not replacement.info.is_guider:
+            self.headers = HeaderVote([replacement])
 
     def name_files(self, camera: Camera) -> str | None:
         """Return the exposure's file name, with a ``*`` if each detector has its own file; None before the first raw."""
-        raw = self.first_raw
+        raw = self.main_raw
         return None if raw is None else name_exposure_files(raw.uri, raw.info.detector_name, camera)
 
 
@@ -176,8 +190,8 @@ class RecentExposures:
             exposure.unrecorded_versions[raw_key] = content
         if is_replacement:
             exposure.replacement_uris.add(raw.uri)
-        if exposure.first_raw is None or is_replacement:
-            exposure.first_raw = raw
+            exposure.forget_headers_before(raw)
+        exposure.headers.add(raw)
         self._ids_with_headers[exposure.exposure_id] = None
         self._ids_with_headers.move_to_end(exposure.exposure_id)
         return exposure
@@ -279,7 +293,8 @@ class EnqueuedRawsStore:
             ):
                 exposure.replacement_uris.add(version.uri)
                 exposure.non_retake_uris.add(version.uri)
-                exposure.first_raw = exposure.raws.get(raw_key, exposure.first_raw)
+                if raw_key in exposure.raws:
+                    exposure.forget_headers_before(exposure.raws[raw_key])
             elif relation is RawRelation.REPLACEMENT:
                 exposure.replacement_uris.add(version.uri)
         versions = exposure.unrecorded_versions.items()

@@ -193,7 +193,7 @@ class FanOut:
             exposure.finished_by_pipeline = await asyncio.to_thread(
                 self._results.finished_detectors, self._camera.name, exposure.exposure_id, run=PROMPT
             )
-        stamp = exposure.stamp = exposure.stamp or await self._find_stamp(exposure, info)
+        stamp = await self._get_stamp(exposure, info)
         enqueued_record = await self._enqueued_raws.record_new_raws(exposure)
         info = exposure.info or info  # if a raw's header was updated, use the new metadata
         choice = await self._get_choice(exposure, info)
@@ -223,7 +223,7 @@ class FanOut:
                 **info.to_stored(),
                 "file_name": exposure.name_files(self._camera),
                 "posted_after_s": round(time.monotonic() - exposure.first_arrival_s, 3),
-                **stamp.to_info(),
+                **(stamp.to_info() if stamp else {}),
                 **exposure.exclusions.metadata,
             }
             receipt = await self._batches.enqueue(
@@ -238,6 +238,7 @@ class FanOut:
                     pool=plan.pool,
                     is_urgent=pipeline.urgent,
                     info=metadata,
+                    renews_info=exposure.enqueued_info not in (None, info) and not replacements,
                     config=merge_config(exposure.exclusions.config_for(pipeline), choice.config_for(pipeline)),
                     control=dict(choice.control),
                     finished=finished,
@@ -269,10 +270,17 @@ class FanOut:
             if exposure.read_out_names is not None:
                 await self._job_queue.expect(key, plan.expected)
         exposure.is_enqueued = True
+        exposure.enqueued_info = info
         self._record_enqueued_raws(exposure, enqueued_record, [plan.pipeline for plan in plans], uris_to_reprocess)
         if exposure.quarantine_reasons:
             await self._quarantine.report_to_job_queue(exposure)
         self._requests.notify_exposure_enqueued(exposure.exposure_id)
+
+    async def _get_stamp(self, exposure: ArrivingExposure, info: ExposureInfo) -> ArrivalStamp | None:
+        """Return the stamp of an exposure; None while there is only a guider's header without a time."""
+        if exposure.stamp is None and not info.is_anonymous_guider:
+            exposure.stamp = await self._find_stamp(exposure, info)
+        return exposure.stamp
 
     async def _find_stamp(self, exposure: ArrivingExposure, info: ExposureInfo) -> ArrivalStamp:
         """Return the stamp that an earlier head has given to an exposure, or else a new one."""
@@ -324,9 +332,10 @@ class FanOut:
         exposure.non_retake_uris.clear()
 
     async def _get_choice(self, exposure: ArrivingExposure, info: ExposureInfo) -> ProcessingChoice:
-        """Return the detectors and pipelines for an exposure. They are chosen at its first raw and never change."""
-        if exposure.choice is None:
-            header = exposure.first_raw.header if exposure.first_raw else {}
+        """Return the detectors and pipelines for an exposure. They are chosen at the first raw that has its type."""
+        had_only_guiders = exposure.enqueued_info is not None and exposure.enqueued_info.is_anonymous_guider
+        if exposure.choice is None or (had_only_guiders and not info.is_anonymous_guider):
+            header = exposure.main_raw.header if exposure.main_raw else {}
             exclusions = exposure.exclusions = await self._batches.excluded_at(info.begin)
             exposure.choice = await self._chooser.choose(
                 info,

@@ -47,8 +47,8 @@
   nights: [late_detectors]
 - name: control counts for the exposure in progress
   file: rapid/head/fan_out.py
-  find: "if exposure.choice is None:"
-  replace: "if True:"
+  find: "if exposure.choice is None or"
+  replace: "if True or"
   also:  # The job queue also keeps the control state that was chosen first.
     - file: rapid/board/dispatch/lua/30_batches.lua
       find: "local excluded, superseded = cjson.decode(args[7]), cjson.decode(args[8])"

@@ -121,6 +121,7 @@ class JobQueueCommands(WorkerCommands):
             "version": spec.version,
             "gathered_n": n_summarized_detectors,
             "final": int(spec.is_expected_final),
+            "renews_info": int(spec.renews_info),
             "choice": to_json(spec.control),  # the control state under which the detectors were selected
             # Whether this is the first exposure of an intra-/extra-focal pair.
             "pair": int(awaits_partner({**spec.info, "image_type": spec.image_type}, camera=spec.camera)),

@@ -117,6 +117,7 @@ class BatchSpec(FrozenModel):
         default=None, ge=0, description="Sorts the queues, newest last; the exposure's time if left out."
     )
     is_urgent: bool = Field(default=False, description="Whether its jobs also go before those of the next exposures.")
+    renews_info: bool = Field(default=False, description="Whether ``info`` replaces that of an existing batch.")
     is_expected_final: bool = Field(
         default=True, description="False while the expected set may still grow: such a batch is never complete."
     )

@@ -194,9 +194,11 @@ def check_spec(
     elif spec.config:
         raise BadRequestError("pipeline", "is needed if config changes settings")
     if detectors is not None and spec.combine is not None and spec.combine.builds is not None:
-        for detector in (camera.by_id[number] for number in sorted(detectors)):
-            if detector.purpose is DetectorPurpose.GUIDER:
-                raise BadRequestError("detectors", f"{detector.name} is a guider: guiders have no calibs")
+        # Rubin's calibration script asks for a range of numbers, which includes guiders.
+        guiders = {number for number in detectors if camera.by_id[number].purpose is DetectorPurpose.GUIDER}
+        if guiders and guiders == detectors:
+            raise BadRequestError("detectors", f"{camera.by_id[min(guiders)].name} is a guider: guiders have no calibs")
+        return detectors - guiders
     return detectors
 
 

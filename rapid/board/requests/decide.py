@@ -12,6 +12,7 @@ from rapid.board.requests.models import RequestState
 from rapid.board.requests.selection import GroupExposures, NextExposures, Selection
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
+from rapid.definitions.exposure.purpose import Series, find_series
 
 LATE_EXPOSURE_WAIT_MS = 60_000
 """How long to wait for an exposure after newer ones have arrived: its raws may be late."""
@@ -26,6 +27,15 @@ class ExposureMetadata:
     group_id: str | None = None
     group_index: int | None = None
     group_size: int | None = None
+
+    @property
+    def series(self) -> Series | None:
+        """The series to which the exposure belongs."""
+        return find_series(self.image_type, vars(self))
+
+    def is_in_group(self, group_id: str) -> bool:
+        """Return whether a name is that of the exposure's group, or of its series."""
+        return self.series is not None and group_id in {self.group_id, self.series.name}
 
     @classmethod
     def from_info(cls, info: ExposureInfo) -> "ExposureMetadata":
@@ -99,16 +109,17 @@ def find_members(
 
 def _find_group_members(group: GroupExposures, known_exposures: Mapping[int, ExposureMetadata]) -> RequestExposures:
     in_group = sorted(
-        (exposure for exposure in known_exposures.values() if exposure.group_id == group.group_id),
+        (exposure for exposure in known_exposures.values() if exposure.is_in_group(group.group_id)),
         key=lambda exposure: exposure.exposure_id,
     )
     matching = [exposure for exposure in in_group if _is_of_type(exposure, group.image_type)]
     members = tuple(exposure.exposure_id for exposure in matching)
     if group.n is not None:
         return RequestExposures(members[: group.n], (), group.n)
-    announced_size = max((exposure.group_size or 0 for exposure in matching), default=0)
+    announced_size = max((exposure.series.size or 0 for exposure in matching if exposure.series), default=0)
     if not announced_size:
-        return RequestExposures(members, (), None)
+        has_ended = bool(members) and _has_script_ended(in_group, known_exposures)
+        return RequestExposures(members, (), len(members) if has_ended else None)
     present_indices = [
         exposure.group_index for exposure in in_group if exposure.group_size == announced_size and exposure.group_index
     ]
@@ -117,6 +128,18 @@ def _find_group_members(group: GroupExposures, known_exposures: Mapping[int, Exp
     # A repeated exposure must not count for a missing index.
     missing_in_group = missing_indices(present_indices, announced_size)
     return RequestExposures(members, (), len(members) + len(missing_in_group), missing_in_group)
+
+
+def _has_script_ended(in_group: Sequence[ExposureMetadata], known_exposures: Mapping[int, ExposureMetadata]) -> bool:
+    """Return whether all exposures have arrived, from a group's first one until one that a later script has taken."""
+    scripts = {exposure.series.script for exposure in in_group if exposure.series}
+    exposure_id = in_group[0].exposure_id
+    while exposure_id in known_exposures:
+        series = known_exposures[exposure_id].series
+        if exposure_id > in_group[-1].exposure_id and series is not None and series.script not in scripts:
+            return True
+        exposure_id += 1
+    return False
 
 
 def _find_sequence_members(member_id: int, known_exposures: Mapping[int, ExposureMetadata]) -> RequestExposures:
@@ -188,7 +211,7 @@ def may_belong(select: Selection, metadata: ExposureMetadata, *, after: int, cho
     if select.exposures is not None:
         return metadata.exposure_id in select.listed()
     if select.group is not None:
-        return metadata.group_id == select.group.group_id and _is_of_type(metadata, select.group.image_type)
+        return metadata.is_in_group(select.group.group_id) and _is_of_type(metadata, select.group.image_type)
     if select.sequence is not None:
         if select.sequence.of == metadata.exposure_id:
             return True

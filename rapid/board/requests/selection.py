@@ -45,14 +45,18 @@ class GroupExposures(RequestModel):
 
     group_id: str = Field(min_length=1, max_length=256, description="GROUPID of the headers.")
     n: int | None = Field(
-        default=None, ge=1, le=MAX_EXPOSURES, description="Number of exposures; MAXINDEX of the headers if left out."
+        default=None,
+        ge=1,
+        le=MAX_EXPOSURES,
+        description="Number of exposures; if left out, MAXINDEX of the headers if that is above 1.",
     )
     image_type: ImageType | None = Field(default=None, description="Only this image type.")
     quiet_s: float = Field(
         default=60.0,
         gt=0,
         le=86400.0,
-        description="Without n and MAXINDEX, the group is complete when no exposure has joined it for this time [s].",
+        description="A group of unknown size is complete when another script's exposure has followed it, or when none has joined it "
+        "for this time plus its exposure time [s].",
     )
 
 

@@ -165,7 +165,7 @@ class MissingExposureFinder:
         without_raws = {
             exposure.exposure_id: exposure
             for exposure in self._recent_exposures.all()
-            if exposure.read_out_names and exposure.first_raw is None and not exposure.quarantine_reasons
+            if exposure.read_out_names and exposure.main_raw is None and not exposure.quarantine_reasons
         }
         self._announced_at = {
             announced_id: announced_at

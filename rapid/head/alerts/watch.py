@@ -193,7 +193,7 @@ class AlertService(LeaderService):
             elif event.kind is EventKind.JOB_FAILED:
                 self._errors_by_exposure[key.exposure_id] = str(event.data.get("message") or code)[:160]
                 arriving_exposure = self._recent_exposures.find(key.exposure_id)
-                raw = arriving_exposure.first_raw if arriving_exposure else None
+                raw = arriving_exposure.main_raw if arriving_exposure else None
                 await self._count_unreadable(code or "failed", event.data.get("message"), raw and raw.uri)
             elif event.kind is EventKind.JOB_FINISHED and self._n_unreadable:
                 self._set_unreadable(0, "")

@@ -28,8 +28,8 @@ log = structlog.get_logger()
 
 CALIBRATION_PIPELINES = frozenset({"bias", "dark", "flat"})
 
-UNGROUPED_POLL_INTERVAL_S = 4.0
-"""Interval between checks of a sequence without a GROUPID [s]. It is polled because no event marks its end."""
+REPROCESSING_INTERVAL_S = 4.0
+"""Interval between the steps in which exposures are processed again with a late calib [s]."""
 
 MISSING_RAWS_TIMEOUT_MS = 120_000
 """Timeout for an exposure's missing raws, counted from its last result [ms]. It equals the default gather deadline."""
@@ -44,6 +44,7 @@ class CalibBuilder(LeaderService):
         super().__init__(context)
         self._planner = BuildPlanner(context.results, context.camera, context.registry)
         self._next_check_s: dict[int, float] = {}  # by day_obs, on the monotonic clock
+        self._days_with_open_sequence: set[int] = set()
         self._rebuilt: set[tuple[str, int, frozenset[str]]] = set()
         """Builds that were repeated because an input calib came late, as (kind, last exposure id, late calib ids)."""
         self._late_calib_reprocessor = LateCalibReprocessor(context.batches, context.registry)
@@ -66,6 +67,8 @@ class CalibBuilder(LeaderService):
 
     async def _handle_summaries(self, events: list[Event]) -> None:
         days_to_check = {_get_day_obs(event) for event in events if event.data.get("image_type") in SEQUENCE_TYPES}
+        # Any exposure can end a sequence of unknown length.
+        days_to_check |= {day for day in map(_get_day_obs, events) if day in self._days_with_open_sequence}
         if build_days := [
             _get_day_obs(event) for event in events if self._planner.has_ungrouped_exposures and _is_build_event(event)
         ]:
@@ -87,7 +90,7 @@ class CalibBuilder(LeaderService):
 
     def _next_check_delay_s(self) -> float:
         """Return the time until a night must be checked again [s]."""
-        max_wait_s = UNGROUPED_POLL_INTERVAL_S if self._late_calib_reprocessor.has_more_work else EVENT_READ_TIMEOUT_S
+        max_wait_s = REPROCESSING_INTERVAL_S if self._late_calib_reprocessor.has_more_work else EVENT_READ_TIMEOUT_S
         return min(max_wait_s, max(0.1, min(self._next_check_s.values(), default=math.inf) - time.monotonic()))
 
     async def _enqueue_due_builds(self, day_obs: int) -> None:
@@ -108,8 +111,9 @@ class CalibBuilder(LeaderService):
         states = {key: state for key in incomplete_keys if (state := await self._job_queue.state(key)) is not None}
         awaited_keys = {key for key, state in states.items() if expects_more_results(state, status)}
         timed_out_exposures = {key.exposure_id for key in states.keys() - awaited_keys}
+        now = datetime.now(UTC)
         sequences = await asyncio.to_thread(
-            self._planner.find_sequences, summaries, now=datetime.now(UTC), timed_out_exposures=timed_out_exposures
+            self._planner.find_sequences, summaries, now=now, timed_out_exposures=timed_out_exposures
         )
         is_finished_by_build: dict[tuple[str, int], bool] = {}
         for sequence in sequences:
@@ -135,9 +139,17 @@ class CalibBuilder(LeaderService):
         ]
         # Keep polling while anything is pending, because the timeout for missing raws expires without an event.
         is_night_done = not exposures_without_summary and all(is_finished_by_build.values()) and not any(was_enqueued)
-        has_open_sequence = any(sequence.valid_from is not None and not sequence.is_complete for sequence in sequences)
-        wait_s = UNGROUPED_POLL_INTERVAL_S if has_open_sequence else math.inf if is_night_done else EVENT_READ_TIMEOUT_S
-        self._next_check_s[day_obs] = time.monotonic() + wait_s
+        waits_s = [
+            (sequence.ends_at - now).total_seconds()
+            for sequence in sequences
+            if sequence.ends_at and sequence.ends_at > now
+        ]
+        self._days_with_open_sequence.discard(day_obs)
+        if waits_s:
+            self._days_with_open_sequence.add(day_obs)
+        if not is_night_done:
+            waits_s.append(EVENT_READ_TIMEOUT_S)
+        self._next_check_s[day_obs] = time.monotonic() + min(waits_s, default=math.inf)
 
     async def _rebuild_with_late_calibs(self, sequence: CalibSequence) -> bool:
         """Repeat a build if a calib that it needs was created only afterwards; return whether a repeat was needed."""

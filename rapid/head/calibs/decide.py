@@ -3,10 +3,13 @@
 from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from datetime import datetime
+from datetime import datetime, timedelta
 
+from payloads.measured import as_finite_float
 from rapid.definitions.calib_kinds import calib_kind, kinds_built_after
+from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import ImageType
+from rapid.head.calibs.open_sequences import drop_failed, find_end_time, find_longest_interval
 from rapid.stores.results.models import ExposureSummary
 
 SEQUENCE_TYPES = frozenset({ImageType.BIAS.value, ImageType.DARK.value, ImageType.FLAT.value, ImageType.SPOT.value})
@@ -17,6 +20,12 @@ MIN_RAMP_EXPOSURE_TIMES = 4
 
 MIN_SEQUENCE_LENGTH = 2
 """Minimum number of exposures in a sequence. Outlier rejection and comparisons need more than one."""
+
+SCRIPT_PAUSE = timedelta(seconds=60)
+"""Time by which a script's next exposure may come later than any before. A transfer curve has times of 1 to 65 s."""
+
+MAX_LAMP_CHANGE = 1.15
+"""Largest ratio between the count rates of flats that a steady lamp and a nonlinear amplifier explain."""
 
 
 @dataclass(frozen=True)
@@ -35,10 +44,12 @@ class CalibSequence:
         Only for exposures without a GROUPID: the key (filter and readout mode) under which the calib is registered.
         See `rapid.definitions.exposure.calib_keys`.
     valid_from
-        Only for exposures without a GROUPID: the start of the calib's validity [TAI]. It is the start of the calibration
-        session or of the observing day, so that the calib also applies to exposures that were taken before it.
+        The start of the calib's validity [TAI], if it also applies to exposures that were taken before it. For exposures
+        without a GROUPID, it is the start of the calibration session or of the observing day.
     is_master
         Whether its only exposure is a master that another program has combined.
+    ends_at
+        If no header announces its length: the time from which no further exposure is expected [UTC].
     """
 
     image_type: str
@@ -50,6 +61,7 @@ class CalibSequence:
     valid_from: datetime | None = None
     calib_key: str = ""
     is_master: bool = False
+    ends_at: datetime | None = None
 
     def __post_init__(self) -> None:
         if not self.kind:
@@ -61,65 +73,133 @@ class CalibSequence:
         return self.kind, self.exposure_ids[-1]
 
 
-def _group_sequences(summaries: Iterable[ExposureSummary]) -> dict[tuple[str, str, str | None], list[ExposureSummary]]:
-    """Return the calibration exposures of a night by type, GROUPID and filter, in order, each once."""
-    sequences: dict[tuple[str, str, str | None], dict[int, ExposureSummary]] = {}
+def has_announced_size(summary: ExposureSummary) -> bool:
+    """Return whether the header says how many exposures the series has."""
+    series = summary.series
+    return series is not None and series.size is not None and not summary.metadata.is_master
+
+
+def _get_filter(summary: ExposureSummary) -> str | None:
+    return summary.metadata.physical_filter if summary.image_type in {"flat", "spot"} else None
+
+
+def _group_sequences(summaries: Iterable[ExposureSummary]) -> list[list[ExposureSummary]]:
+    """Return the calibration exposures of a night by type, series, filter and purpose, in order, each once."""
+    sequences: dict[tuple[str, str, str | None, Purpose], dict[int, ExposureSummary]] = {}
     for summary in sorted(summaries, key=lambda summary: summary.exposure):
         kind = summary.image_type
-        pipelines = {"quicklook"} if kind == ImageType.SPOT.value else {kind}
-        if kind not in SEQUENCE_TYPES or summary.pipeline not in pipelines:
+        pipeline = "quicklook" if kind == ImageType.SPOT.value else kind
+        if kind not in SEQUENCE_TYPES or summary.pipeline != pipeline or summary.metadata.is_master:
             continue
-        group_id = summary.metadata.group_id or ""
-        if not group_id or summary.metadata.is_master:
-            continue
-        # The GROUPID header may differ for each image of a sequence; each group then has one exposure.
-        filter_name = summary.metadata.physical_filter if kind in {"flat", "spot"} else None
-        sequences.setdefault((kind, group_id, filter_name), {})[summary.exposure] = summary
-    return {key: list(group.values()) for key, group in sequences.items()}
+        if summary.series is not None and summary.purpose in {Purpose.CALIBRATION, Purpose.TRANSFER_CURVE}:
+            key = kind, summary.series.name, _get_filter(summary), summary.purpose
+            sequences.setdefault(key, {})[summary.exposure] = summary
+    return [list(group.values()) for group in sequences.values()]
+
+
+def _get_requested_time_s(flat: ExposureSummary) -> float:
+    """Return the time that both flats of a pair share. The measured ones differ by a millisecond."""
+    return round(as_finite_float(flat.info.get("requested_time_s")) or flat.metadata.exposure_time_s or 0.0, 3)
 
 
 def _is_ramp(flats: Sequence[ExposureSummary]) -> bool:
     """Return whether flats form a ramp: several exposure times, each with a pair of flats."""
-    n_flats_by_time = Counter(round(summary.metadata.exposure_time_s or 0.0, 3) for summary in flats)
+    n_flats_by_time = Counter(map(_get_requested_time_s, flats))
     return sum(n >= MIN_SEQUENCE_LENGTH for n in n_flats_by_time.values()) >= MIN_RAMP_EXPOSURE_TIMES
 
 
+def _has_steady_lamp(flats: Sequence[ExposureSummary]) -> bool:
+    """Return whether the level grows with the time. Flats near the highest level are left out, as they may saturate."""
+    levels = [as_finite_float(flat.metrics.get("image_median_electron_median")) or 0.0 for flat in flats]
+    rates = [
+        level / time_s
+        for level, time_s in zip(levels, map(_get_requested_time_s, flats), strict=True)
+        if time_s and 0.0 < level < 0.75 * max(levels)
+    ]
+    return not rates or max(rates) <= MAX_LAMP_CHANGE * min(rates)
+
+
+def _choose_kinds(members: Sequence[ExposureSummary]) -> list[str]:
+    """Return the kinds of calibs that a sequence gives."""
+    first = members[0]
+    if first.image_type == ImageType.FLAT.value and _is_ramp(members):
+        return [kind for kind in kinds_built_after("ramp") if kind != "linearity" or _has_steady_lamp(members)]
+    return kinds_built_after(first.image_type) if first.purpose is Purpose.CALIBRATION else []
+
+
+def _describe_builds(
+    members: list[ExposureSummary], *, is_followed: bool, now: datetime, timed_out_exposures: Collection[int]
+) -> list[CalibSequence]:
+    """Return the possible builds from one sequence."""
+    first = members[0]
+    kinds = _choose_kinds(members)
+    is_processed = all(summary.exposure in timed_out_exposures or summary.has_ended for summary in members)
+
+    ends_at = None
+    if announced_size := max(summary.series.size or 0 for summary in members if summary.series):
+        is_over = len(members) >= announced_size
+    elif len(members) >= MIN_SEQUENCE_LENGTH:
+        ends_at = find_end_time(
+            members, is_followed=is_followed, now=now, pause=SCRIPT_PAUSE + find_longest_interval(members)
+        )
+        is_over = ends_at <= now
+        members = drop_failed(members) if first.image_type in kinds else members
+    else:
+        is_over = False
+
+    sequence = CalibSequence(
+        image_type=first.image_type,
+        group_id=first.series.name if first.series else "",
+        physical_filter=_get_filter(first),
+        exposure_ids=tuple(summary.exposure for summary in members),
+        is_complete=is_over and is_processed,
+        ends_at=ends_at,
+    )
+    return [replace(sequence, kind=kind) for kind in kinds]
+
+
+def _find_start_of_flats(summaries: Iterable[ExposureSummary], last: ExposureSummary) -> datetime | None:
+    """Return the start of the unbroken run of flats that leads up to an exposure.
+
+    Gains that are valid from then on make the head build those master flats again. A master flat that was built with other
+    gains would leave steps between the amplifiers.
+    """
+    flats = {summary.exposure: summary for summary in summaries if summary.pipeline == ImageType.FLAT.value}
+    first = last
+    while first.exposure - 1 in flats:
+        first = flats[first.exposure - 1]
+    return first.metadata.begin
+
+
 def find_grouped_sequences(
-    summaries: Iterable[ExposureSummary], *, timed_out_exposures: Collection[int] = ()
+    summaries: Sequence[ExposureSummary], *, now: datetime, timed_out_exposures: Collection[int] = ()
 ) -> list[CalibSequence]:
     """Return the possible builds from a night's calibration sequences, complete or not.
 
-    A sequence has one GROUPID header value. It is complete when as many exposures as its MAXINDEX header announces have
-    summaries in which every detector has a final state. An unreadable raw therefore does not prevent the calibs of the
-    other detectors. Pairs of flats at several exposure times give linearity and gains, but no master flat. Spot exposures
-    give crosstalk. The newest complete darks and the first complete flats after them give the defects.
+    A sequence is over when it has as many exposures as its headers announce. If they announce none, it is over when another
+    exposure has followed, or when the next one is overdue. It is complete once every detector has a final state, so an
+    unreadable raw does not prevent the calibs of the other detectors. Pairs of flats at several exposure times give
+    linearity and gains, but no master flat. Spot exposures give crosstalk. The newest complete darks and the first complete
+    flats after them give the defects.
 
     Parameters
     ----------
     summaries
-        Newest summaries of the night's calibration exposures, in any order.
+        Newest summaries of the night's exposures, in any order.
+    now
+        The current time [UTC].
     timed_out_exposures
         Exposures whose missing detectors are no longer awaited.
     """
+    graded_ids = {summary.exposure for summary in summaries if summary.verdict is not None}
     sequences: list[CalibSequence] = []
-    for (image_type, group_id, filter_name), sequence_summaries in _group_sequences(summaries).items():
-        announced_size = max((summary.metadata.group_size or 0 for summary in sequence_summaries), default=0)
-        has_ended = all(summary.exposure in timed_out_exposures or summary.has_ended for summary in sequence_summaries)
-        is_complete = announced_size >= MIN_SEQUENCE_LENGTH and len(sequence_summaries) >= announced_size and has_ended
-        kinds = kinds_built_after(
-            "ramp" if image_type == ImageType.FLAT.value and _is_ramp(sequence_summaries) else image_type
-        )
-        sequences += [
-            CalibSequence(
-                image_type=image_type,
-                group_id=group_id,
-                physical_filter=filter_name,
-                exposure_ids=tuple(summary.exposure for summary in sequence_summaries),
-                is_complete=is_complete,
-                kind=kind,
-            )
-            for kind in kinds
-        ]
+    for members in _group_sequences(summaries):
+        is_followed = members[-1].exposure + 1 in graded_ids
+        builds = _describe_builds(members, is_followed=is_followed, now=now, timed_out_exposures=timed_out_exposures)
+        if members[0].purpose is Purpose.TRANSFER_CURVE:
+            valid_from = _find_start_of_flats(summaries, members[0])
+            builds = [replace(build, valid_from=valid_from) for build in builds]
+        sequences += builds
     darks = [group for group in sequences if group.kind == "dark" and group.is_complete]
     if darks:
         dark = max(darks, key=lambda group: group.exposure_ids[-1])
@@ -161,16 +241,25 @@ def choose_builds(
     So a sequence also waits until earlier calibration exposures have summaries. This wait is limited, because every
     exposure gets a summary by its deadline at the latest.
     """
+    sequences = list(sequences)
     complete_sequences = [sequence for sequence in sequences if sequence.is_complete]
+    # In a backlog, a script's biases are processed after its flats, and so are the last to settle.
+    settling = [
+        sequence for sequence in sequences if sequence.ends_at and sequence.group_id and not sequence.is_complete
+    ]
     due_builds = []
     for sequence in complete_sequences:
         if sequence.key in is_finished_by_build:
             continue
-        if any(exposure_id < sequence.exposure_ids[0] for exposure_id in exposures_without_summary):
+        # An exposure among those of a sequence of unknown length, or right after them, may belong to it.
+        last_awaited = (
+            sequence.exposure_ids[-1] + 1 if sequence.ends_at and sequence.group_id else sequence.exposure_ids[0] - 1
+        )
+        if any(exposure_id <= last_awaited for exposure_id in exposures_without_summary):
             continue
         is_blocked = any(
             not is_finished_by_build.get(other.key, False)
-            for other in complete_sequences
+            for other in complete_sequences + settling
             if other.kind in calib_kind(sequence.kind).needs
             and (
                 other.valid_from <= sequence.valid_from

@@ -14,7 +14,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.head.calibs.build_inputs import find_blocking_reason, find_sequence_inputs
-from rapid.head.calibs.decide import CalibSequence, find_grouped_sequences
+from rapid.head.calibs.decide import CalibSequence, find_grouped_sequences, has_announced_size
 from rapid.head.calibs.ungrouped_sequences import find_ungrouped_sequences
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -48,12 +48,13 @@ class BuildPlanner:
         timed_out_exposures
             Exposures whose missing detectors are no longer awaited.
         """
-        sequences = find_grouped_sequences(summaries, timed_out_exposures=timed_out_exposures)
-        if self.has_ungrouped_exposures:
-            sequences += find_ungrouped_sequences(
-                summaries, now=now, timed_out_exposures=timed_out_exposures, day_start_offset=self.camera.night_turn
-            )
-        return sequences
+        if not self.has_ungrouped_exposures:
+            return find_grouped_sequences(summaries, now=now, timed_out_exposures=timed_out_exposures)
+        announced = list(filter(has_announced_size, summaries))
+        sequences = find_grouped_sequences(announced, now=now, timed_out_exposures=timed_out_exposures)
+        return sequences + find_ungrouped_sequences(
+            summaries, now=now, timed_out_exposures=timed_out_exposures, day_start_offset=self.camera.night_turn
+        )
 
     def plan_build(self, sequence: CalibSequence) -> BatchSpec | None:
         """Return the batch that builds a sequence's calib, or None if the build is not possible yet.

@@ -7,10 +7,11 @@ overdue. The functions are pure.
 """
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
-from datetime import UTC, datetime, timedelta
+from datetime import datetime, timedelta
 
 from payloads.measured import as_finite_float
 from rapid.definitions.calib_kinds import kinds_built_after
+from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.calib_conditions import (
     ROTATOR_TOLERANCE_DEG,
     TIME_TOLERANCE,
@@ -20,7 +21,8 @@ from rapid.definitions.exposure.calib_conditions import (
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.head.calibs.decide import CalibSequence
+from rapid.head.calibs.decide import CalibSequence, has_announced_size
+from rapid.head.calibs.open_sequences import drop_failed, find_end_time, get_exposure_time
 from rapid.stores.results.models import ExposureSummary
 
 CALIBRATION_IMAGE_TYPES = frozenset({ImageType.BIAS.value, ImageType.DARK.value, ImageType.FLAT.value})
@@ -33,9 +35,6 @@ MAX_LEVEL_RATIO = 1.75
 
 MAX_TEMPERATURE_GAP_C = 3.0
 """A larger gap between the sensor temperatures of darks separates them into sequences."""
-
-SETTLING_TIME = timedelta(seconds=8)
-"""Time after the last result of a sequence during which further results are awaited."""
 
 MAX_SESSION_GAP = timedelta(hours=1)
 """A longer time without calibration exposures ends a session."""
@@ -75,9 +74,8 @@ def find_ungrouped_sequences(
             series = kind, CalibConditions.of(metadata).key(kind)
             valid_from = session_start if series in seen_series else _start_of_day(session_start, day_start_offset)
             seen_series.add(series)
-            is_complete = all(item.exposure in timed_out_exposures or item.has_ended for item in sequence) and (
-                metadata.is_master or _has_ended(sequence, is_followed=sequence[-1] is not chronological[-1], now=now)
-            )
+            ends_at = find_end_time(sequence, is_followed=sequence[-1] is not chronological[-1], now=now)
+            is_processed = all(item.exposure in timed_out_exposures or item.has_ended for item in sequence)
             calib_sequences.extend(
                 CalibSequence(
                     image_type=kind,
@@ -85,7 +83,8 @@ def find_ungrouped_sequences(
                     physical_filter=metadata.physical_filter if kind == ImageType.FLAT.value else None,
                     calib_key=calib_key(kind, metadata),
                     exposure_ids=tuple(item.exposure for item in selected),
-                    is_complete=is_complete,
+                    is_complete=is_processed and (metadata.is_master or ends_at <= now),
+                    ends_at=ends_at,
                     valid_from=valid_from,
                     kind=built_kind,
                     is_master=metadata.is_master,
@@ -123,17 +122,16 @@ def _split_sessions(chronological: Iterable[ExposureSummary]) -> Iterator[list[E
         if session and (is_after_gap or summary.image_type == ImageType.SCIENCE.value):
             yield session
             session = []
-        if summary.image_type in CALIBRATION_IMAGE_TYPES and not _has_announced_length(summary):
+        if _is_ungrouped_calibration(summary):
             session.append(summary)
-        previous_end = begin and begin + _exposure_time(summary)
+        previous_end = begin and begin + get_exposure_time(summary)
     if session:
         yield session
 
 
-def _has_announced_length(summary: ExposureSummary) -> bool:
-    """Return whether the header gives the size of the exposure's group; `rapid.head.calibs.decide` handles these."""
-    metadata = summary.metadata
-    return bool(metadata.group_id) and (metadata.group_size or 0) > 0 and not metadata.is_master
+def _is_ungrouped_calibration(summary: ExposureSummary) -> bool:
+    is_for_master = summary.image_type in CALIBRATION_IMAGE_TYPES and summary.purpose is Purpose.CALIBRATION
+    return is_for_master and not has_announced_size(summary)
 
 
 def _split_session(session: Iterable[ExposureSummary]) -> Iterator[list[ExposureSummary]]:
@@ -156,9 +154,9 @@ def _split_session(session: Iterable[ExposureSummary]) -> Iterator[list[Exposure
 def _split_by_time(darks: list[ExposureSummary]) -> Iterator[list[ExposureSummary]]:
     """Yield the darks of each exposure time, the longest first."""
     while darks:
-        shortest = (1.0 - TIME_TOLERANCE) * max(map(_exposure_time, darks))
-        yield [dark for dark in darks if _exposure_time(dark) >= shortest]
-        darks = [dark for dark in darks if _exposure_time(dark) < shortest]
+        shortest = (1.0 - TIME_TOLERANCE) * max(map(get_exposure_time, darks))
+        yield [dark for dark in darks if get_exposure_time(dark) >= shortest]
+        darks = [dark for dark in darks if get_exposure_time(dark) < shortest]
 
 
 def _split_at_gaps(
@@ -193,7 +191,7 @@ def _select_inputs(sequence: list[ExposureSummary]) -> list[ExposureSummary]:
     """Return the exposures from which a sequence's calib is built; none if there are too few."""
     if sequence[0].metadata.is_master:
         return sequence
-    selected = _drop_failed(sequence)
+    selected = drop_failed(sequence)
     if sequence[0].image_type == ImageType.FLAT.value:
         selected = _select_similar_levels(selected)
     return selected if len(selected) >= MIN_UNGROUPED_EXPOSURES else []
@@ -220,34 +218,3 @@ def _select_similar_levels(flats: list[ExposureSummary]) -> list[ExposureSummary
     return max(
         large_sets, key=lambda similar: sum(level_by_exposure[summary.exposure] for summary in similar), default=flats
     )
-
-
-def _drop_failed(sequence: list[ExposureSummary]) -> list[ExposureSummary]:
-    """Return the exposures that passed their verification, so that a flat without light cannot spoil the master.
-
-    Verification compares an exposure with the certified calib. If most exposures fail, that calib is more likely out of
-    date than they are bad, so all are returned.
-    """
-    passed = [summary for summary in sequence if summary.metrics.get("verify_outcome") != "fail"]
-    return passed if len(passed) >= MIN_UNGROUPED_EXPOSURES and 2 * len(passed) > len(sequence) else sequence
-
-
-def _has_ended(sequence: list[ExposureSummary], *, is_followed: bool, now: datetime) -> bool:
-    """Return whether no further exposure of a sequence is expected."""
-    last_summary_at = max((summary.gathered_at for summary in sequence if summary.gathered_at is not None), default=now)
-    last_summary_at = last_summary_at.replace(tzinfo=last_summary_at.tzinfo or UTC)
-    if now - last_summary_at < SETTLING_TIME:
-        return False
-    # For a live sequence, wait for the next exposure from the end of the last one. For archival raws that time is long
-    # past, so only `SETTLING_TIME` applies.
-    last_begin = sequence[-1].metadata.begin
-    ended_at = (
-        last_summary_at
-        if last_begin is None
-        else min(last_summary_at, last_begin.replace(tzinfo=UTC) + _exposure_time(sequence[-1]))
-    )
-    return is_followed or now - ended_at >= SETTLING_TIME + 1.5 * _exposure_time(sequence[-1])
-
-
-def _exposure_time(summary: ExposureSummary) -> timedelta:
-    return timedelta(seconds=summary.metadata.exposure_time_s or 0.0)

@@ -12,6 +12,7 @@ from rapid.board.requests.decide import (
 )
 from rapid.board.requests.errors import UnknownExposureError
 from rapid.board.requests.models import RequestRecord, RequestState
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.head.requests.known_exposures import ExposureFinder, LocatedExposure
 from rapid.head.requests.request_context import require_spec
 
@@ -89,7 +90,7 @@ class MemberTracker:
         else:
             self._metadata = {**self._metadata, **finder.list_arrived_metadata()}
             if select.group is not None and not self._has_searched:
-                self._metadata = {**await finder.find_group_metadata(select.group.group_id), **self._metadata}
+                self._metadata = {**await finder.list_stored_metadata(), **self._metadata}
         is_first_search, self._has_searched = not self._has_searched, True
         membership = find_members(select, self._metadata, after=self._record.after, chosen=chosen)
         if self._record.closed_ms is not None:
@@ -101,7 +102,7 @@ class MemberTracker:
         if len(self.exposures) != n_known_before or not self._last_new_member_ms:
             self._last_new_member_ms = now_ms
         if membership.n_wanted is None and membership.members and select.group is not None:
-            idle_timeout_ms = round(select.group.quiet_s * 1000)
+            idle_timeout_ms = round((select.group.quiet_s + self._longest_exposure_s) * 1000)
             if now_ms - self._last_new_member_ms >= idle_timeout_ms:
                 membership = RequestExposures(membership.members, membership.missing, len(membership.members))
             else:
@@ -113,6 +114,11 @@ class MemberTracker:
             # The request has its own timeout for late exposures (``arrival_s``), after which it reports the missing
             # ones. So refuse only ids that can never arrive.
             self._raise_if_exposure_cannot_arrive(now_ms, may_be_late=True)
+
+    @property
+    def _longest_exposure_s(self) -> float:
+        times_s = (StoredMetadata(exposure.info).exposure_time_s or 0.0 for exposure in self.exposures.values())
+        return max(times_s, default=0.0)
 
     @staticmethod
     def _freeze_membership(membership: RequestExposures, chosen: tuple[int, ...]) -> RequestExposures:

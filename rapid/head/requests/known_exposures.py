@@ -93,13 +93,13 @@ class ExposureFinder:
     @property
     def newest_exposure_key(self) -> int | None:
         """Sort key (`chronological_key`) of the newest known exposure; None if there is none."""
-        keys = [chronological_key(exposure.exposure_id) for exposure in self._exposures.all() if exposure.first_raw]
+        keys = [chronological_key(exposure.exposure_id) for exposure in self._exposures.all() if exposure.main_raw]
         return max(filter(None, (*keys, self._newest_stored_key)), default=None)
 
     def find_arrived(self, exposure_id: int) -> LocatedExposure | None:
         """Return an exposure whose raws have arrived at this leader, or None."""
         exposure = self._exposures.find(exposure_id)
-        return _from_arrivals(exposure, exposure.first_raw) if exposure and exposure.first_raw else None
+        return _from_arrivals(exposure, exposure.main_raw) if exposure and exposure.main_raw else None
 
     def age_s(self, exposure_id: int) -> float:
         """Return the time since the first arrival of an exposure [s]; infinite if it did not arrive."""
@@ -109,7 +109,7 @@ class ExposureFinder:
     def list_arrived_metadata(self) -> dict[int, ExposureMetadata]:
         """Return the metadata of all exposures that have arrived at this leader."""
         infos = filter(None, (exposure.info for exposure in self._exposures.all()))
-        return {info.exposure_id: ExposureMetadata.from_info(info) for info in infos}
+        return {info.exposure_id: ExposureMetadata.from_info(info) for info in infos if not info.is_anonymous_guider}
 
     async def find(self, exposure_ids: Iterable[int], *, only_arrived: bool = False) -> dict[int, LocatedExposure]:
         """Return those of the given exposures that exist, by id. ``only_arrived`` leaves out the results store."""
@@ -119,17 +119,17 @@ class ExposureFinder:
             exposures |= await asyncio.to_thread(self._find_stored, missing)
         return exposures
 
-    async def find_group_metadata(self, group_id: str) -> dict[int, ExposureMetadata]:
-        """Return the metadata of a group's stored exposures, searching only the newest nights."""
+    async def list_stored_metadata(self) -> dict[int, ExposureMetadata]:
+        """Return the metadata of the newest nights' stored exposures, among which a group and its end are found."""
 
         def search() -> dict[int, ExposureMetadata]:
             by_exposure: dict[int, ExposureMetadata] = {}
             for day_obs, _ in self._results.nights(self._camera.name)[:N_NIGHTS_SEARCHED]:
                 for summary in self._results.summaries(self._camera.name, day_obs=day_obs, limit=None):
-                    if str(summary.metadata.group_id) == group_id:
-                        by_exposure[summary.exposure] = LocatedExposure(
-                            summary.exposure, summary.image_type, summary.info
-                        ).metadata
+                    metadata = LocatedExposure(summary.exposure, summary.image_type, summary.info).metadata
+                    by_exposure.setdefault(summary.exposure, metadata)
+                    if metadata.group_id is not None:  # A guider's summary may lack it.
+                        by_exposure[summary.exposure] = metadata
             return by_exposure
 
         return await asyncio.to_thread(search)
@@ -153,12 +153,12 @@ class ExposureFinder:
         return by_exposure
 
 
-def _from_arrivals(exposure: ArrivingExposure, first_raw: RawHeader) -> LocatedExposure:
+def _from_arrivals(exposure: ArrivingExposure, main_raw: RawHeader) -> LocatedExposure:
     return LocatedExposure(
         exposure.exposure_id,
-        first_raw.info.image_type.value,
-        info=first_raw.info.to_stored(),
-        header=first_raw.header,
+        main_raw.info.image_type.value,
+        info=main_raw.info.to_stored(),
+        header=main_raw.header,
         raws={detector: uri for (detector, is_guider), uri in exposure.uris.items() if not is_guider},
         guiders={detector: uri for (detector, is_guider), uri in exposure.uris.items() if is_guider},
         read_out_names=exposure.read_out_names,

@@ -10,6 +10,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.stores.results import schema
 from rapid.stores.results.calib_uses import record_calib_origin
@@ -38,6 +39,29 @@ _GENERATION_QUERY = sa.select(sa.func.coalesce(sa.func.max(schema.calib_event.c.
 """The query for `CalibRegistry.calib_generation`. It is built once, because every job runs it."""
 
 
+IMPORT_NOTE = "imported from "
+"""Start of the note of a calib that was imported from the observatory's Butler."""
+
+
+def _order_by_preference(prefers_imported: sa.ColumnElement[bool]) -> tuple[sa.ColumnElement[Any], ...]:
+    """Return the order in which valid calibs are chosen: imported ones first, and then the newest."""
+    columns, events = schema.calib.c, schema.calib_event.c
+    # This test comes first, because it spares reading the large documents of a season's masters.
+    is_built_here = (
+        sa.exists().where(events.calib_id == columns.calib_id, events.author == "policy").correlate(schema.calib)
+    )
+    is_imported = columns.document["note"].as_string().startswith(IMPORT_NOTE)
+    origin = sa.case((sa.not_(prefers_imported), 1), (is_built_here, 1), (is_imported, 0), else_=1)
+    return origin, columns.valid_from.desc(), columns.version.desc(), columns.id.desc()
+
+
+def _prefers_imported(camera: str) -> bool:
+    try:
+        return not load_camera(camera).replace_imported_calibs
+    except NotFoundError:
+        return True
+
+
 def _build_in_force_queries() -> tuple[sa.Select[Any], sa.Select[Any]]:
     """Return the queries of `CalibRegistry.calibs_in_force`. Building them takes longer than running them."""
     columns, moment = schema.calib.c, sa.bindparam("moment", type_=sa.DateTime)
@@ -48,7 +72,7 @@ def _build_in_force_queries() -> tuple[sa.Select[Any], sa.Select[Any]]:
     )
     rank = sa.func.row_number().over(
         partition_by=(columns.kind, columns.physical_filter),
-        order_by=(columns.valid_from.desc(), columns.version.desc(), columns.id.desc()),
+        order_by=_order_by_preference(sa.bindparam("prefers_imported", type_=sa.Boolean)),
     )
     is_valid = (columns.valid_from <= moment) & sa.or_(columns.valid_to.is_(None), columns.valid_to > moment)
     ranked = sa.select(columns.id, rank.label("rank")).where(*conditions, is_valid).subquery()
@@ -252,10 +276,11 @@ class CalibRegistry(SqlStore):
             conditions.append(state_as_of == state.value)
         elif state is not None:
             conditions.append(columns.state == state.value)
+        is_choice = at is not None or detector is not None  # A plain list has the newest first.
         statement = (
             sa.select(cast_to_text(columns.document))
             .where(*conditions)
-            .order_by(columns.valid_from.desc(), columns.version.desc(), columns.id.desc())
+            .order_by(*_order_by_preference(sa.literal(is_choice and _prefers_imported(camera))))
         )
         return [CalibRecord.model_validate_json(row.document) for row in self._fetch(statement.limit(limit))]
 
@@ -268,7 +293,8 @@ class CalibRegistry(SqlStore):
         """
         parameters = {"camera": camera, "detector": detector, "moment": to_naive_utc(at)}
         newest_records = [
-            CalibRecord.model_validate_json(row.document) for row in self._fetch(_IN_FORCE_QUERY, parameters)
+            CalibRecord.model_validate_json(row.document)
+            for row in self._fetch(_IN_FORCE_QUERY, parameters | {"prefers_imported": _prefers_imported(camera)})
         ]
         (next_boundaries,) = self._fetch(_NEXT_BOUNDARIES_QUERY, parameters)
         records = {(record.kind, record.physical_filter or ""): record for record in newest_records}

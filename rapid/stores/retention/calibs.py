@@ -13,6 +13,7 @@ from rapid.stores.products.naming import StoredFile
 from rapid.stores.products.store import VerifiableStore
 from rapid.stores.results import schema
 from rapid.stores.results.models import CalibState
+from rapid.stores.results.registry import IMPORT_NOTE
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.retention.models import FileCategory, KeepReason, Survey
 
@@ -96,7 +97,9 @@ class CalibUsage(SqlStore):
         cutoff = now.replace(tzinfo=None) - keep
         series = defaultdict(list)
         for calib in calibs:
-            series[calib.detector, calib.kind, calib.physical_filter, calib.rotator_deg, calib.row_order].append(calib)
+            # A master that is built here does not replace an imported one.
+            set_up = calib.physical_filter, calib.rotator_deg, calib.row_order, bool(calib.is_imported)
+            series[calib.detector, calib.kind, set_up].append(calib)
         unneeded = {
             calib.calib_id
             for series_calibs in series.values()
@@ -133,6 +136,7 @@ class CalibUsage(SqlStore):
             calib.document["retired_at"].as_string().label("retired_at"),
             calib.document["conditions", "rotator_deg"].as_string().label("rotator_deg"),
             calib.document["conditions", "row_order"].as_string().label("row_order"),
+            calib.document["note"].as_string().startswith(IMPORT_NOTE).label("is_imported"),
             last_change.scalar_subquery().label("changed_at"),
             sa.exists().where(name.calib_id == calib.calib_id, use.calib == name.id).label("is_used"),
             calib.created_at,

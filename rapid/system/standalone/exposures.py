@@ -4,6 +4,7 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import cached_property
 from pathlib import Path
 
 from rapid.definitions.camera.models import Camera
@@ -11,6 +12,7 @@ from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, chronological_key
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import NOT_A_RAW_CODES, NotFoundError, RapidError, RawError, WrongCameraError
+from rapid.head.header_vote import HeaderVote
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
@@ -66,10 +68,10 @@ class FileExposure:
     read_out: frozenset[str] | None = None
     quarantined: dict[int, str] = field(default_factory=dict)
 
-    @property
+    @cached_property
     def info(self) -> ExposureInfo:
-        """The header values of its first raw."""
-        return next(iter(self.raws.values())).info
+        """The header values that most of its raws have. Read it only once all raws are added."""
+        return HeaderVote(self.raws.values()).info or next(iter(self.raws.values())).info
 
     @property
     def files(self) -> list[Path]:

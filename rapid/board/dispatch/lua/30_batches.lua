@@ -157,6 +157,9 @@ redis.register_function('rapid_v1_post', function(keys, args)
     if options.final == 1 then
       redis.call('HSET', key, 'final', 1)
     end
+    if options.renews_info == 1 then
+      redis.call('HSET', key, 'info', args[3])
+    end
   end
   local expected, raws = decode_detector_list(args[5]), cjson.decode(args[6])
   local excluded, superseded = cjson.decode(args[7]), cjson.decode(args[8])

@@ -6,7 +6,7 @@ import subprocess
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime
+from datetime import datetime, timedelta
 
 import pytest
 import sqlalchemy as sa
@@ -18,6 +18,7 @@ from rapid.stores.results import migrations, schema
 from rapid.stores.results.migrations import NEWEST_REVISION
 from rapid.stores.results.models import CalibRecord, DetectorState, DetectorStatus, QuarantineRecord
 from rapid.stores.results.night import iter_summaries
+from rapid.stores.results.registry import IMPORT_NOTE
 from rapid.stores.results.store import open_results
 from tests.integration.rapid.stores.write_together import open_and_write
 from tests.support.fork_server import get_fork_context
@@ -253,6 +254,24 @@ def test_calibs_certified_at_once_get_versions_of_their_own(results):
         records = list(pool.map(lambda i: results.add_calib(_calib(f"{i}")), range(12)))
     assert sorted(record.version for record in records) == list(range(1, 13))
     assert results.calib_generation() >= 12
+
+
+@pytest.mark.parametrize("is_replaced", [False, True])
+def test_a_newer_master_replaces_an_imported_calib_only_if_the_site_asks(results, monkeypatch, tmp_path, is_replaced):
+    (tmp_path / "Summit.yaml").write_text(f"base: LSSTCam\nname: Summit\nreplace_imported_calibs: {is_replaced}")
+    monkeypatch.setenv("RAPID_CAMERA_PATH", str(tmp_path))
+    built = _calib("a")(1).model_copy(update={"camera": "Summit"})
+    day = timedelta(days=1)
+    origin = {"calib_id": "theirs", "certified_by": "operator", "note": f"{IMPORT_NOTE}a run"}
+    imported = built.model_copy(
+        update=origin | {"valid_from": built.valid_from - day, "valid_to": built.valid_from + day}
+    )
+    results.add_calib(lambda _: built)
+    results.add_calib(lambda _: imported)
+
+    for at, expected in ((built.valid_from, built if is_replaced else imported), (imported.valid_to, built)):
+        assert results.calibs_in_force("Summit", 94, at)[0]["bias", ""] == expected
+        assert results.calibs("Summit", at=at)[0] == expected
 
 
 def test_the_same_calib_registered_twice_is_one(results):

@@ -1,14 +1,18 @@
 """Calib builds wait only for their own exposures, not for those of other days, runs or pipelines."""
 
+from functools import partial
+
 import pytest
 
 from rapid.board.dispatch.models import BatchKey, BatchState, JobQueueStatus, Priority, QueueDepth, WorkerMode
 from rapid.head.calibs.builds import MISSING_RAWS_TIMEOUT_MS, expects_more_results, find_exposures_without_summary
 from rapid.head.calibs.decide import choose_builds, find_grouped_sequences
 from rapid.stores.results.models import DetectorState, DetectorStatus
-from tests.support.records import make_summary
+from tests.support.records import WHEN, make_summary
 
 TODAY, YESTERDAY = 20261120, 20261119
+
+find_sequences = partial(find_grouped_sequences, now=WHEN)
 
 
 def make_batch_key(seq_num: int, *, day_obs: int = TODAY, pipeline: str = "bias", run: str = "prompt") -> BatchKey:
@@ -38,7 +42,7 @@ def test_only_calibration_exposures_of_the_night_that_are_not_gathered_hold_up_i
 def test_the_second_afternoon_is_built_while_the_first_is_still_in_the_job_queue():
     recent = [make_batch_key(n, day_obs=day) for day in (YESTERDAY, TODAY) for n in (1, 2)]
     today = [make_bias_summary(1), make_bias_summary(2)]
-    (group,) = find_grouped_sequences(today)
+    (group,) = find_sequences(today)
     assert choose_builds(
         [group], {}, exposures_without_summary=find_exposures_without_summary(TODAY, recent, today)
     ) == [group]

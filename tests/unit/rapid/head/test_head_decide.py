@@ -1,5 +1,6 @@
 """Which batches of jobs the head enqueues, as tables of cases."""
 
+from functools import partial
 from typing import Any
 
 import pytest
@@ -11,8 +12,11 @@ from rapid.head.batch_plans import WAVEFRONT_PIPELINE_KEY, expected_detectors, p
 from rapid.head.calibs.decide import CalibSequence, choose_builds, find_grouped_sequences
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, GatherReason
+from tests.support.records import WHEN
 
 LSSTCAM = load_camera("LSSTCam")
+
+find_sequences = partial(find_grouped_sequences, now=WHEN)
 
 
 def make_header(detector: int, *, image_type: ImageType = ImageType.SCIENCE, is_guider: bool = False) -> RawHeader:
@@ -142,12 +146,12 @@ def make_summary(seq_num: int, image_type: str, group: str | None, size: int, **
 
 def test_a_sequence_is_complete_when_all_announced_exposures_are_complete():
     three = [make_summary(n, "bias", "g", 3) for n in (1, 2, 3)]
-    (whole,) = find_grouped_sequences(three)
+    (whole,) = find_sequences(three)
     assert whole.is_complete
     assert whole.exposure_ids == (2026112000001, 2026112000002, 2026112000003)
-    (short,) = find_grouped_sequences(three[:2])
+    (short,) = find_sequences(three[:2])
     assert not short.is_complete
-    (partial,) = find_grouped_sequences([*three[:2], make_summary(3, "bias", "g", 3, is_complete=False)])
+    (partial,) = find_sequences([*three[:2], make_summary(3, "bias", "g", 3, is_complete=False)])
     assert not partial.is_complete
 
 
@@ -159,9 +163,9 @@ def test_one_detector_that_ended_without_a_result_does_not_hold_up_the_others(en
     detectors = {93: DetectorStatus(state=DetectorState.FINISHED), 94: DetectorStatus(state=DetectorState(end))}
     two = [make_summary(n, "bias", "g", 3) for n in (1, 2)]
     three = [*two, make_summary(3, "bias", "g", 3, is_complete=False, detectors=detectors)]
-    (group,) = find_grouped_sequences(three)
+    (group,) = find_sequences(three)
     assert group.is_complete is is_complete
-    (group,) = find_grouped_sequences(three, timed_out_exposures={three[-1].exposure})
+    (group,) = find_sequences(three, timed_out_exposures={three[-1].exposure})
     assert group.is_complete, "nothing more is awaited"
 
 
@@ -171,12 +175,12 @@ def test_flats_of_two_filters_are_two_sequences_and_builds_are_none():
         make_summary(2, "flat", "g", 2, info={"group_id": "g", "group_size": 2, "physical_filter": "i_39"}),
         make_summary(2, "flat", "g", 2, pipeline="build_flat"),
     ]
-    assert sorted(group.physical_filter or "" for group in find_grouped_sequences(flats)) == ["i_39", "r_57"]
+    assert sorted(group.physical_filter or "" for group in find_sequences(flats)) == ["i_39", "r_57"]
 
 
 @pytest.mark.parametrize("group", [None, ""])
 def test_exposures_without_a_group_make_no_sequence(group):
-    assert find_grouped_sequences([make_summary(1, "bias", group, 3)]) == []
+    assert find_sequences([make_summary(1, "bias", group, 3)]) == []
 
 
 BIAS = CalibSequence("bias", "b", None, (1, 2), is_complete=True)
@@ -213,18 +217,16 @@ def make_flat_ramp(*times: float) -> list[ExposureSummary]:
 
 
 def test_a_ramp_of_pairs_gives_linearity_and_gains_and_no_flat():
-    assert [group.kind for group in find_grouped_sequences(make_flat_ramp(1, 1, 2, 2, 4, 4, 8, 8))] == [
+    assert [group.kind for group in find_sequences(make_flat_ramp(1, 1, 2, 2, 4, 4, 8, 8))] == [
         "linearity",
         "ptc",
     ]
-    assert [group.kind for group in find_grouped_sequences(make_flat_ramp(5, 5, 5, 5, 5, 5, 5, 5))] == ["flat"]
-    assert [group.kind for group in find_grouped_sequences(make_flat_ramp(1, 2, 3, 4, 5, 6, 7, 8))] == ["flat"], (
-        "no pairs"
-    )
+    assert [group.kind for group in find_sequences(make_flat_ramp(5, 5, 5, 5, 5, 5, 5, 5))] == ["flat"]
+    assert [group.kind for group in find_sequences(make_flat_ramp(1, 2, 3, 4, 5, 6, 7, 8))] == ["flat"], "no pairs"
 
 
 def test_gains_wait_for_the_linearity_of_the_same_ramp():
-    linearity, ptc = find_grouped_sequences(make_flat_ramp(1, 1, 2, 2, 4, 4, 8, 8))
+    linearity, ptc = find_sequences(make_flat_ramp(1, 1, 2, 2, 4, 4, 8, 8))
     assert choose_builds([ptc, linearity], {}) == [linearity]
     assert choose_builds([ptc, linearity], {linearity.key: False}) == []
     assert choose_builds([ptc, linearity], {linearity.key: True}) == [ptc]
@@ -232,24 +234,24 @@ def test_gains_wait_for_the_linearity_of_the_same_ramp():
 
 def test_spots_give_crosstalk():
     spots = [make_summary(index, "spot", "s", 2, pipeline="quicklook") for index in (1, 2)]
-    assert [group.kind for group in find_grouped_sequences(spots)] == ["crosstalk"]
+    assert [group.kind for group in find_sequences(spots)] == ["crosstalk"]
 
 
 def test_defects_come_from_the_darks_and_the_first_flats_after_them():
     darks = [make_summary(index, "dark", "d", 2) for index in (1, 2)]
     flats = [make_summary(index, "flat", "f", 2) for index in (3, 4)]
     later = [make_summary(index, "flat", "g", 2) for index in (5, 6)]
-    groups = {group.kind: group for group in find_grouped_sequences([*darks, *flats, *later])}
+    groups = {group.kind: group for group in find_sequences([*darks, *flats, *later])}
     assert groups["defects"].exposure_ids == (1, 2, 3, 4) or groups["defects"].exposure_ids == tuple(
         summary.exposure for summary in [*darks, *flats]
     )
     assert groups["defects"] not in choose_builds(groups.values(), {})
-    assert "defects" not in {group.kind for group in find_grouped_sequences(darks)}
+    assert "defects" not in {group.kind for group in find_sequences(darks)}
 
 
 def test_a_guider_file_of_a_bias_is_no_member_of_its_sequence():
     both = [make_summary(1, "bias", "g", 1), make_summary(1, "bias", "g", 1, pipeline="guider")]
-    assert [len(group.exposure_ids) for group in find_grouped_sequences(both)] == [1]
+    assert [len(group.exposure_ids) for group in find_sequences(both)] == [1]
 
 
 def test_a_later_bias_does_not_hold_an_earlier_flat():

@@ -5,7 +5,8 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from rapid.head.calibs.decide import choose_builds
-from rapid.head.calibs.ungrouped_sequences import SETTLING_TIME, find_ungrouped_sequences
+from rapid.head.calibs.open_sequences import SETTLING_TIME
+from rapid.head.calibs.ungrouped_sequences import find_ungrouped_sequences
 from tests.support.records import make_summary
 
 START = datetime.fromisoformat("2026-11-20T17:00:00")

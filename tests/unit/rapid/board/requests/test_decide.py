@@ -35,7 +35,7 @@ KNOWN_EXPOSURES = make_metadata(
         ({"exposures": [EXPOSURE_ID_BASE + 2, EXPOSURE_ID_BASE + 9]}, (2,), (9,), 2),
         ({"group": {"group_id": "a", "image_type": "bias"}}, (1, 2), (), 3),
         ({"group": {"group_id": "a", "image_type": "bias", "n": 2}}, (1, 2), (), 2),
-        ({"group": {"group_id": "b"}}, (4,), (), None),
+        ({"group": {"group_id": "b"}}, (4,), (), 1),
         ({"group": {"group_id": "z"}}, (), (), None),
         ({"next": {"n": 2, "image_type": "bias"}}, (2, 4), (), 2),
         ({"next": {"n": 9}}, (2, 3, 4, 5), (), 9),
