@@ -4,12 +4,16 @@ from collections.abc import Mapping
 from typing import Any
 
 from payloads.measured import as_finite_float
+from payloads.verdict.header_claims import judge_experiment
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Judgement, NotMeasured, Verdict
 from rapid.base.text.plurals import pluralize
+from rapid.definitions.camera.purposes import Purpose
 
 MIN_LIT_LEVEL_E = 200.0
 """Median level below which a failed flat counts as unlit [electron]. The verification test ``LEVEL`` has the same limit."""
+AMPS_PER_TOLERATED_WARNING = 200
+"""A large camera always has a few unsteady amplifiers, so one warning in this many is a note on a Good exposure."""
 GRADE_BY_OUTCOME = {"pass": Judgement.GOOD, "warn": Judgement.USABLE, "fail": Judgement.BAD}
 ACTION_BY_VARIANT = {
     "failed": "Repeat the exposure. If it fails again, inspect these amplifiers.",
@@ -27,11 +31,15 @@ def judge_unverified() -> Verdict:
     )
 
 
-def judge_verification(metrics: Mapping[str, Any], *, image_type: str = "") -> Verdict:
+def judge_verification(
+    metrics: Mapping[str, Any], *, image_type: str = "", purpose: Purpose = Purpose.CALIBRATION
+) -> Verdict:
     """Return the verdict on a calibration exposure from its verification."""
     judgement = GRADE_BY_OUTCOME.get(str(metrics["verify_outcome"]), Judgement.CANNOT_TELL)
     if judgement is Judgement.GOOD:
         return Verdict(judgement=judgement)
+    if purpose.is_experiment:
+        return judge_experiment(f"a {purpose.value.replace('_', ' ')}")
     # Summaries of earlier releases have neither of these.
     finding, action = (str(metrics.get(name) or "") for name in ("verify_finding", "verify_action"))
     if judgement is Judgement.CANNOT_TELL:
@@ -60,6 +68,9 @@ def judge_verification(metrics: Mapping[str, Any], *, image_type: str = "") -> V
     evidence = tuple(Evidence(what=what, value=value) for what, value in details.items() if value)
     advice = action if action and variant == "failed" else ACTION_BY_VARIANT[variant]
     cause = Cause(kind=CauseKind.CALIBRATION, variant=variant, text=text, advice=advice, evidence=evidence)
+    has_few_warnings = 0 < (metrics.get("verify_n_warnings") or 0) * AMPS_PER_TOLERATED_WARNING <= n_amps
+    if judgement is Judgement.USABLE and has_few_warnings:
+        judgement = Judgement.GOOD
     return Verdict(judgement=judgement, reason=f"{text}.", advice=cause.advice, causes=(cause,))
 
 

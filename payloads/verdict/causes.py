@@ -165,7 +165,8 @@ class CauseKind(StrEnum):
     COVER_CLOSED = "cover_closed", CauseSpec(
         "No light from the sky", "Neither stars nor sky background reach the camera.",
         {"dark": Message("No light from the sky: the dome, a cover or the shutter may be closed",
-                         "Find out what is closed, and why, before anything is opened.", BAD)},
+                         "Find out what is closed, and why, before anything is opened.", BAD),
+         "dome": Message("No stars: the header says that the dome blocks the whole beam", ACTION_CHECK_DOME, BAD)},
         is_actionable=True, group=LIGHT, role=Role.NO_IMAGE)
 
     # The shape of stars.

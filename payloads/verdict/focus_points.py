@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from payloads.focus.points import FocuserUnit, FocusPoint
 from payloads.verdict.features.models import ExposureSetup, Features
 from payloads.verdict.star_shapes import has_doubles, has_rings, has_trails
+from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.camera.readout import Optics
 from rapid.definitions.exposure.models import ImageType
 
@@ -31,6 +32,8 @@ def read_focus_points(records: Sequence[Features], setup: ExposureSetup | None =
     for record in records:
         own = record.setup
         if own.focus_position_mm is None or own.is_deliberately_defocused or own.image_type == ImageType.CWFS:
+            continue
+        if own.purpose is Purpose.ALIGNMENT:  # A closed loop moves the focus too, but makes no sweep.
             continue
         if Optics.from_mode_name(own.readout_mode) != optics:  # another telescope has another focuser
             continue

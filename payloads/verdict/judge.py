@@ -10,6 +10,7 @@ from payloads.verdict.decide import decide_verdict
 from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike
 from payloads.verdict.features.models import Features
+from payloads.verdict.header_claims import doubt_stale_card, judge_experiment, judge_test_without_stars
 from payloads.verdict.limits import check_limits, list_unmeasured
 from payloads.verdict.precedence import diagnose
 from payloads.verdict.requirements import Requirements, load_requirements
@@ -17,7 +18,9 @@ from payloads.verdict.sentences import describe_cause
 from payloads.verdict.signals import Signals
 from payloads.verdict.verdict import NotMeasured, UnmeasuredCode, Verdict
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.models import is_on_sky
+from rapid.definitions.camera.purposes import Purpose
+from rapid.definitions.exposure.models import may_be_on_sky
+from rapid.definitions.exposure.purpose import find_purpose
 
 NO_PIXEL_SCALE = NotMeasured(
     code=UnmeasuredCode.PIXEL_SCALE.value,
@@ -28,6 +31,8 @@ NO_PIXEL_SCALE = NotMeasured(
 
 def judge_features(features: Features, history: ExposureHistory, requirements: Requirements | None = None) -> Verdict:
     """Return the verdict on an exposure of the sky from its features and those of other exposures."""
+    if ungraded := judge_test_without_stars(features, history):
+        return ungraded
     signals = Signals(features, history, requirements or load_requirements())
     checks, unmeasured = check_limits(signals), list_unmeasured(signals)
     diagnoses = diagnose(signals, checks)
@@ -37,13 +42,14 @@ def judge_features(features: Features, history: ExposureHistory, requirements: R
     causes = [describe_cause(diagnosis, features) for diagnosis in diagnoses]
     declared = [name for name, entry in signals.requirements.items() if entry.is_declared]
     fwhm = as_finite_float(signals.blur.fwhm)
-    return decide_verdict(checks, causes, fwhm_arcsec=fwhm, not_measured=unmeasured, declared=declared)
+    verdict = decide_verdict(checks, causes, fwhm_arcsec=fwhm, not_measured=unmeasured, declared=declared)
+    return doubt_stale_card(verdict, features)
 
 
 def is_judged_by_features(summary: SummaryLike, camera: Camera) -> bool:
     """Return whether a summary has science images of the sky, which are judged by their features."""
     has_science = not summary.detectors or bool(camera.science_ids & summary.detectors.keys())
-    return has_science and "verify_outcome" not in summary.metrics and is_on_sky(summary.image_type, summary.info)
+    return has_science and "verify_outcome" not in summary.metrics and may_be_on_sky(summary.image_type, summary.info)
 
 
 def select_science(summary: SummaryLike, camera: Camera, rows: Iterable[DetectorLike]) -> list[DetectorLike]:
@@ -78,6 +84,8 @@ def judge(
         return judge_features(features, ExposureHistory(), requirements)
     if summary.detectors and not camera.science_ids & summary.detectors.keys():
         return None
+    is_master = getattr(summary, "pipeline", "").startswith("build_")
+    purpose = Purpose.CALIBRATION if is_master else find_purpose(summary.image_type, summary.info)
     if "verify_outcome" in summary.metrics:
-        return judge_verification(summary.metrics, image_type=summary.image_type)
-    return judge_unverified()
+        return judge_verification(summary.metrics, image_type=summary.image_type, purpose=purpose)
+    return judge_experiment("a test") if purpose.is_experiment else judge_unverified()

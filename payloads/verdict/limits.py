@@ -12,7 +12,7 @@ from payloads.verdict.estimators import BAD_FWHM_RATIO, MAX_GOOD_FWHM_RATIO, MIN
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.signals import BaselineQuantity, Signals
 from payloads.verdict.star_shapes import has_rings, has_trails
-from payloads.verdict.verdict import Check, NotMeasured, UnmeasuredCode
+from payloads.verdict.verdict import SPECTRUM_REASON, Check, NotMeasured, UnmeasuredCode
 from rapid.base.text.plurals import pluralize
 
 MAX_USABLE_MISS_FACTOR = 1.1
@@ -179,7 +179,7 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
 
 def _explain_missing_psf(signals: Signals) -> str:
     if (features := signals.features).is_spectrum:
-        return "this is a spectrum or an arc, not a star field"
+        return SPECTRUM_REASON
     if (sources := features.sources) is None:
         if not features.electronics.has_details:
             return "there are no measurements of stars"

@@ -137,6 +137,7 @@ class ExposureTable:
     zenith_factor = Column("setup.zenith_factor")
     monitor = Column("setup.monitor_arcsec", is_positive=True)
     is_for_focus = Column("setup.is_defocused")
+    is_routine = Column("setup.is_routine")
     has_wrong_filter = Column("has_wrong_filter")
     is_damaged = Column(_is_damaged)
 
@@ -191,7 +192,9 @@ class ExposureTable:
             self._find_dimmed() | self._find_remains(~is_starless) | (is_starless & (self.n_sources < FEW_SOURCES))
         )
         self.has_lost_light: Mask = is_lost & (self.has_trails == 0)
-        self.is_valid: Mask = ~self.has_lost_light & ~is_starless & (self.is_for_focus + self.has_wrong_filter == 0)
+        self.is_valid: Mask = (
+            ~self.has_lost_light & ~is_starless & (self.is_routine == 1) & (self.has_wrong_filter == 0)
+        )
         if self.has_lost_light.any():
             pairs = zip(self.records, self.has_lost_light.tolist(), strict=True)
             self._read([_leave_out_stars(record) if has_lost_light else record for record, has_lost_light in pairs])

@@ -312,6 +312,8 @@ def _drop_provisional_in_episode(rule: AlertRule, watched: Iterable[_ExposureRea
 
 
 def _applies_to_exposure(rule: AlertRule, exposure: AlertExposure) -> bool:
+    if exposure.purpose.is_experiment:
+        return False
     if rule.image_types:
         return exposure.image_type in rule.image_types
     return exposure.is_sky and not (exposure.is_defocused and rule.depends_on_focus)

@@ -3,17 +3,20 @@
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
+from functools import cached_property
 from typing import Any
 
 from payloads.measured import as_finite_float
 from payloads.night.sun import NAUTICAL_TWILIGHT_DEG, sun_altitude_deg
 from payloads.verdict.verdict import Judgement
+from rapid.alerts.blind_spots import GRADE, find_blind_spots
 from rapid.alerts.cause_groups import find_group, find_main_group, names_dead_amps
 from rapid.alerts.rhythm import MIN_PAUSE_S, RHYTHM_WINDOW, AnnouncedVisit, Beat, find_cadence_s, find_overdue_time
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp, find_newest_exposure
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
-from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.exposure.purpose import find_purpose
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.alerts.models import MAX_READINGS, Alert, Reading
@@ -56,6 +59,8 @@ class AlertExposure:
         Whether its verdict has recognised it as a part of a focus sweep.
     examined_detectors
         The detectors on which a dead amplifier would have been detected.
+    blind_spots
+        As from `find_blind_spots`.
     """
 
     exposure_id: int
@@ -75,6 +80,7 @@ class AlertExposure:
     is_in_sweep: bool = False
     dead_amps: frozenset[str] = frozenset()
     examined_detectors: frozenset[int] = frozenset()
+    blind_spots: dict[str, str] = field(default_factory=dict)
 
     @classmethod
     def from_summary(cls, summary: ExposureSummary) -> "AlertExposure":
@@ -112,6 +118,7 @@ class AlertExposure:
             cause_groups=frozenset(find_group(cause.kind.value) for cause in causes),
             is_in_sweep=verdict is not None and verdict.is_in_sweep,
             dead_amps=dead_amps,
+            blind_spots=find_blind_spots(summary),
             examined_detectors=frozenset(finished_detectors if can_detect_dead_amps else ()),
         )
 
@@ -123,7 +130,21 @@ class AlertExposure:
     @property
     def is_defocused(self) -> bool:
         """Whether it is out of focus on purpose."""
-        return self.is_in_sweep or self.image_type in {ImageType.FOCUS, ImageType.CWFS}
+        return self.is_in_sweep or self.purpose is Purpose.FOCUS
+
+    @cached_property
+    def purpose(self) -> Purpose:
+        """What it is for."""
+        return find_purpose(self.image_type, self.values)
+
+    @cached_property
+    def failed_amps(self) -> frozenset[str]:
+        """The amplifiers that have failed the verification of a calibration, if they explain all of its failures."""
+        failures = str(self.values.get("verify_failures") or "").split(", ")
+        places = {tuple(failure.split()[:-1]) for failure in failures}
+        amps = {place for place in places if len(place) == 2 and place[1] != "DET"}
+        detectors = {(detector, "DET") for detector, _ in amps}
+        return frozenset(map(" ".join, amps)) if places <= amps | detectors else frozenset()
 
     @property
     def duration_s(self) -> float:
@@ -176,6 +197,18 @@ def read_history(results: ResultsStore, camera: str, *, before: int | None = Non
     return exposures
 
 
+def _list_blind_streak(exposures: list[AlertExposure], name: str) -> list[tuple[AlertExposure, str]]:
+    """Return the last exposures that have a blind spot, with its description, newest first. Unfinished ones are skipped."""
+    streak = []
+    pipeline = name.partition(" ")[0]
+    for exposure in reversed(exposures):
+        if description := exposure.blind_spots.get(name):
+            streak.append((exposure, description))
+        elif pipeline in exposure.blind_spots:
+            break
+    return streak
+
+
 def _is_same_night(exposure: AlertExposure, newest: AlertExposure) -> bool:
     if exposure_id_to_day_obs(exposure.exposure_id) == exposure_id_to_day_obs(newest.exposure_id):
         return True
@@ -215,6 +248,7 @@ class RecentExposures:
         by_id[exposure.exposure_id] = replace(
             higher_priority,
             values=lower_priority.values | higher_priority.values,
+            blind_spots=first_seen.blind_spots | exposure.blind_spots,
             summarised_at=first_seen.summarised_at,
             is_current=first_seen.is_current,
         )
@@ -255,6 +289,17 @@ class RecentExposures:
                     verdict_text=f"The master of its sequence was rejected. {master.verdict_text}",
                     merge_priority=(True, other.merge_priority[1] + 1),
                 )
+
+    def count_blind_exposures(self, now: datetime, *, of_grade: bool) -> Reading:
+        """Return the number of the newest science exposures in a row that have no grade, or else that lack the same step."""
+        science = [exposure for exposure in self.tonight if exposure.is_sky and exposure.purpose.is_routine]
+        names = {name for exposure in science for name, text in exposure.blind_spots.items() if text}
+        streaks = [_list_blind_streak(science, name) for name in sorted(names) if (name == GRADE) == of_grade]
+        longest = max(streaks, key=len, default=[])
+        if not longest or not longest[0][0].is_current:
+            return Reading(at=now, value=0)
+        newest, description = longest[0]
+        return Reading(at=newest.summarised_at, value=len(longest), exposure_id=newest.exposure_id, detail=description)
 
     def day_obs(self, now: datetime) -> int:
         """Return the night that is being observed or replayed."""

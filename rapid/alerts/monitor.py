@@ -9,6 +9,7 @@ from datetime import datetime, timedelta
 from rapid.alerts.amplifiers import DeadAmplifiers
 from rapid.alerts.clock_error import ClockError
 from rapid.alerts.decide import RuleEngine
+from rapid.alerts.expected_faults import ReportedAmplifiers, drop_converging_alignments
 from rapid.alerts.exposures import AlertExposure, RecentExposures
 from rapid.alerts.rhythm import AnnouncedVisit
 from rapid.alerts.rules import AlertRule, SystemValue
@@ -44,6 +45,8 @@ class AlertMonitor:
         self.recent = RecentExposures(camera)
         self.night = NightStateChange()
         self._amps = DeadAmplifiers(camera)
+        self._reported_amps = ReportedAmplifiers()
+        self._pixel_arcsec = camera.pixel_scale_arcsec
         self._clock_error = ClockError()
         self._dead_amp_rule_names = {rule.name for rule in rules if rule.system is SystemValue.N_NEW_DEAD_AMPS}
         self._interrupted_at: datetime | None = None
@@ -75,7 +78,15 @@ class AlertMonitor:
 
     def update_readings(self) -> None:
         """Pass the exposures to the rules."""
-        self.engine.set_exposures(self.recent.tonight)
+        tonight = self.recent.tonight
+        unexpected = drop_converging_alignments(tonight, pixel_arcsec=self._pixel_arcsec)
+        self.engine.set_exposures(list(self._reported_amps.drop_repeats(unexpected)))
+        if tonight:
+            self.engine.set_exposure_clock(tonight[-1])
+            for name in (SystemValue.N_UNGRADED_EXPOSURES, SystemValue.N_EXPOSURES_WITHOUT_STEP):
+                of_grade = name is SystemValue.N_UNGRADED_EXPOSURES
+                reading = self.recent.count_blind_exposures(tonight[-1].summarised_at, of_grade=of_grade)
+                self.engine.set_system_value(name, {"": reading})
         self.engine.set_system_value(SystemValue.N_NEW_DEAD_AMPS, self._amps.readings())
 
     def set_night(self, change: NightStateChange) -> None:

@@ -123,6 +123,28 @@
   message: "Exposure {exposure} could not be processed ({detail})."
   action: 'List the reasons with: rapid jobs failed'
 
+- name: missing_step
+  description: >-
+    It fires when one pipeline or step has failed on three science exposures in a row, or when they were taken for spectra
+    although their pipeline measures stars.
+  group: unreadable_raws
+  system: n_exposures_without_step
+  when: {min: 3}
+  episode_gap_s: 1860
+  expire_after_s: 3600
+  message: "The last {value} science exposures were not fully analysed. {detail}"
+
+- name: ungraded_exposures
+  description: It fires when three science exposures in a row could not be graded, so that cloud or defocus would go unnoticed.
+  group: unreadable_raws
+  system: n_ungraded_exposures
+  when: {min: 3}
+  episode_gap_s: 1860
+  expire_after_s: 3600
+  during: [observing, paused]
+  severity: serious
+  message: "The last {value} science exposures could not be graded. {detail}"
+
 - name: no_worker
   description: >-
     It fires when no worker has run for a minute. Under `rapid up`, the first worker may take ten minutes to start.

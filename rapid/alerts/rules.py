@@ -55,6 +55,8 @@ class SystemValue(StrEnum):
     N_OVERDUE_SUMMARIES = "n_overdue_summaries"
     N_UNREADABLE_RAWS = "n_unreadable"
     N_FAILED_EXPOSURES = "n_failed_exposures"
+    N_UNGRADED_EXPOSURES = "n_ungraded_exposures"
+    N_EXPOSURES_WITHOUT_STEP = "n_exposures_without_step"
     N_MISSING_EXPOSURES = "n_missing_exposures"
     N_ABSENT_DETECTOR_KINDS = "n_absent_detector_kinds"
     N_NEW_DEAD_AMPS = "n_new_dead_amps"

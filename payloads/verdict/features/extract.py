@@ -12,6 +12,7 @@ from payloads.quality.bands import find_band, find_wavelength_nm, standardise_fw
 from payloads.verdict.dark_sky import find_dark_sky_e_s
 from payloads.verdict.features.areas import compare_areas, read_areas
 from payloads.verdict.features.background import measure_background
+from payloads.verdict.features.contradictions import check_setup
 from payloads.verdict.features.detectors import measure_electronics, measure_faulty_fractions, measure_saturation
 from payloads.verdict.features.exchanged_parts import has_exchanged_parts
 from payloads.verdict.features.inputs import (
@@ -53,6 +54,7 @@ from payloads.verdict.requirements import Requirements
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
+from rapid.definitions.exposure.purpose import find_purpose
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import tai_to_utc
 
@@ -76,6 +78,8 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
     return ExposureSetup(
         camera=camera.name,
         image_type=summary.image_type,
+        purpose=find_purpose(summary.image_type, summary.info),
+        is_said_closed=summary.info.get("can_see_sky") is False,
         begin=tai_to_utc(header.begin),
         exposure_time_s=header.exposure_time_s,
         physical_filter=header.physical_filter or "",
@@ -153,6 +157,7 @@ def extract_features(
             exposure_id=exposure_id, day_obs=day_obs, setup=setup, electronics=electronics, is_spectrum=True
         )
     psf, sources = measure_psf(metrics, rows, setup), measure_sources(rows, setup, camera)
+    setup = check_setup(setup, psf, rows)
     if psf is not None and not (is_provisional or electronics.n_pending or setup.is_defocused):
         psf = psf.model_copy(update={"budget": measure_budget(psf, metrics, rows, setup, camera)})
 

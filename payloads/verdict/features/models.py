@@ -11,6 +11,7 @@ from typing import NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from rapid.definitions.camera.purposes import Purpose
 from rapid.documents import DEFERS_BUILD
 
 CATALOGUE_SYSTEM = 0
@@ -314,11 +315,20 @@ class ExposureSetup(StoredRecord):
     calib_problem: str | None = Field(default=None, description="A sentence on a calib that made the image worse.")
     limits: dict[str, float] = Field(default={}, description="Limits from the header or the request.")
     header_conflicts: dict[str, str] = Field(default={}, description="Message of each contradiction, by its code.")
+    purpose: Purpose = Field(default=Purpose.SCIENCE, exclude_if=lambda purpose: purpose is Purpose.SCIENCE)
+    is_said_closed: bool = Field(
+        default=False, exclude_if=lambda is_closed: not is_closed, description="The dome or the shutter, by the header."
+    )
 
     @property
     def is_defocused(self) -> bool:
-        """Whether the image type is out of focus on purpose."""
-        return self.image_type in DEFOCUSED_TYPES
+        """Whether it is out of focus on purpose. Older records have only their image type."""
+        return self.purpose is Purpose.FOCUS or self.image_type in DEFOCUSED_TYPES
+
+    @property
+    def is_routine(self) -> bool:
+        """Whether usual values may be learned from it."""
+        return self.purpose.is_routine and not self.is_defocused and "filter" not in self.header_conflicts
 
     @property
     def size_unit(self) -> str:
@@ -429,6 +439,11 @@ class Features(StoredRecord):
         setup, other_setup = self.setup, other.setup
         is_deep = 2.0 * (setup.exposure_time_s or 0.0) >= (other_setup.exposure_time_s or 0.0)
         return is_deep and setup.configuration == other_setup.configuration and setup.has_same_pointing(other_setup)
+
+    @property
+    def has_certain_stars(self) -> bool:
+        """Whether the pixels prove that light of the sky has arrived."""
+        return self.psf is not None and not self.has_doubtful_psf
 
     @property
     def has_doubtful_psf(self) -> bool:

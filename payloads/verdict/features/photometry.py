@@ -84,6 +84,10 @@ def measure_against_catalogue(rows: Sequence[DetectorLike]) -> FluxMeasurement:
     is_recognised = None
     if n_stars[is_testable].sum() >= MIN_STARS_TO_RECOGNISE:
         is_recognised = bool(np.count_nonzero(n_matched) > MAX_CHANCE_MATCHES * np.count_nonzero(is_testable))
+        # If the header's angle is wrong, only the CCDs near the axis find their stars.
+        is_recognised |= any(
+            row.metrics.get("sky_angle_note") and row.metrics.get("n_astrometry_stars") for row in rows
+        )
     photometry = None
     if len(dimming := _read_dimming(rows)):
         error = 1.25 * CATALOGUE_STAR_ERROR_MAG / math.sqrt(max(n_matched.sum(), 1.0))

@@ -61,7 +61,9 @@ def find_loss_of_light(signals: Signals) -> Finding | None:
     extinction, psf = signals.light.uniform_extinction, signals.features.psf
     if (state := signals.features.telescope) and state.vignetting:
         evidence = Evidence(what="Vignetting, from the header", value=state.vignetting.value)
-        if (dimming := _find_dimming(signals, signals.light.extinction)) and dimming.is_significant:
+        dimming = _find_dimming(signals, signals.light.extinction)
+        is_lasting = state.is_vignetted_throughout and "dome" not in signals.setup.header_conflicts
+        if dimming and dimming.is_significant and (is_lasting or _is_sky_dimmed_too(signals)):
             return dimming.as_variant("vignetted", evidence)
         # The dome often touches the beam for a moment, so the header alone counts only if the loss is not measured.
         if extinction is None and RegionKind.SHADOW not in signals.field.regions:
@@ -75,11 +77,20 @@ def find_loss_of_light(signals: Signals) -> Finding | None:
             return dimming.as_variant(
                 "dew", make_evidence("Flux in the halos, relative to the cores", halo.value, halo.error)
             )
-    # In magnitudes, this is halfway between a cloud, which leaves the sky as it is, and an obstruction.
-    max_ratio = max(math.sqrt(transparency), MIN_CLOUDY_SKY_RATIO)
-    if transparency <= MAX_OBSTRUCTED_TRANSPARENCY and (ratio := signals.light.sky_over_clear_sky) < max_ratio:
+    if _is_sky_dimmed_too(signals):
+        ratio = signals.light.sky_over_clear_sky
         return dimming.as_variant("obstruction", make_evidence("Background relative to the expected one", ratio))
     return None
+
+
+def _is_sky_dimmed_too(signals: Signals) -> bool:
+    """Return whether the background has faded with the stars, as it does behind an obstruction."""
+    if (extinction := signals.light.uniform_extinction) is None:
+        return False
+    transparency = 10.0 ** (-0.4 * extinction.value)
+    # In magnitudes, this is halfway between a cloud, which leaves the sky as it is, and an obstruction.
+    max_ratio = max(math.sqrt(transparency), MIN_CLOUDY_SKY_RATIO)
+    return bool(transparency <= MAX_OBSTRUCTED_TRANSPARENCY and signals.light.sky_over_clear_sky < max_ratio)
 
 
 @rule(CauseKind.DARK_PART)

@@ -56,6 +56,9 @@ def find_flat(signals: Signals) -> Finding | None:
 @rule(CauseKind.COVER_CLOSED)
 def find_closed_cover(signals: Signals) -> Finding | None:
     """Find an exposure without stars whose background is far below that of a dark sky, or of the last exposures."""
+    state = signals.features.telescope
+    if signals.counts.is_starless and signals.setup.is_said_closed and state and state.is_vignetted_throughout:
+        return _count_stars(signals, "dome")
     is_dark = signals.counts.is_starless and signals.sky.ratio < CLOSED_SKY_RATIO
     is_camera_working = signals.field.working_fraction >= 0.5  # Dead amplifiers show no sky either.
     is_closed = is_dark and is_camera_working and (signals.counts.are_stars_expected or signals.setup.is_defocused)

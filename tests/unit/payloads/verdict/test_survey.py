@@ -58,7 +58,9 @@ def test_cloud_far_from_the_moon_is_no_obstruction():
     ("light", "grade", "variants"), [(0.5, "bad", ["vignetted"]), (None, "good", ["reported"]), (1.0, "good", [])]
 )
 def test_the_dome_is_blamed_if_the_header_says_so_unless_the_stars_contradict_it(light, grade, variants):
-    verdict = judge_after_ordinary_visits(light=light, telescope={"vignetting": "partial"})
+    verdict = judge_after_ordinary_visits(
+        light=light, telescope={"vignetting": "partial", "is_vignetted_throughout": True}
+    )
     assert (verdict.judgement, [cause.variant for cause in verdict.causes_to_correct]) == (grade, variants)
 
 

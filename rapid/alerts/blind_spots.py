@@ -1,0 +1,47 @@
+"""Say why an exposure of the sky has no grade or lacks a step, and which setting changes that.
+
+Without a grade there is no alert on cloud or focus, so silence would pass for a good night.
+"""
+
+from payloads.verdict.verdict import SPECTRUM_REASON, Judgement, UnmeasuredCode
+from rapid.stores.results.models import DetectorState, ExposureSummary
+
+GRADE, SPECTRUM = "(grade)", "(spectrum)"
+"""Names of blind spots. The others are named after a pipeline or a step."""
+
+OVERRIDES = (
+    "To have stars measured in any case, set `mode: photo` for the payload `quality`. If these exposures need no grade, give "
+    "them the purpose `test` under `purposes` in the camera's definition."
+)
+FAILURE_PREFIX = "failed: "
+"""Start of the note that the gather leaves for a step that has raised an exception."""
+
+
+def find_blind_spots(summary: ExposureSummary) -> dict[str, str]:
+    """Return a description of each blind spot, by name. An empty one says that the grade or the pipeline is fine."""
+    spots = {summary.pipeline: _describe_failed_pipeline(summary)} if summary.has_ended else {}
+    for name, note in summary.metrics.items():
+        if name.endswith("_note") and str(note).startswith(FAILURE_PREFIX):
+            step = name.removesuffix("_note")
+            spots[f"{summary.pipeline} {step}"] = f"The step {step} {note}. Correct or uninstall its package."
+
+    verdict = summary.verdict
+    if verdict is None or (verdict.is_provisional and not summary.n_finished):
+        return spots
+    spots |= {GRADE: "", SPECTRUM: ""}
+    is_experiment = any(entry.code == UnmeasuredCode.EXPERIMENT for entry in verdict.not_measured)
+    is_expected = is_experiment or verdict.is_in_sweep or summary.pipeline == "spectrum"
+    if verdict.judgement is Judgement.CANNOT_TELL and summary.n_finished and not is_expected:
+        is_spectrum = any(entry.why == SPECTRUM_REASON for entry in verdict.not_measured)
+        spots[SPECTRUM if is_spectrum else GRADE] = f"{verdict.reason} The pipeline is {summary.pipeline}. {OVERRIDES}"
+    return spots
+
+
+def _describe_failed_pipeline(summary: ExposureSummary) -> str:
+    reasons = [status.reason for status in summary.detectors.values() if status.state is DetectorState.FAILED]
+    if summary.n_finished or not reasons:
+        return ""
+    return (
+        f"The pipeline {summary.pipeline} failed on every CCD ({reasons[0]}). "
+        "A file in RAPID_PIPELINE_PATH can change its steps, or choose another pipeline."
+    )
