@@ -10,12 +10,15 @@ import cmath
 import math
 from datetime import datetime
 from functools import cache
+from operator import not_
 from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
+from rapid.definitions.camera.geometry import detector_to_focal_plane
+from rapid.definitions.camera.models import Detector
 from rapid.documents import FiniteFrozenModel
 from replay.simulated.causes import FIELD_RADIUS_DEG, ZERO_PAIR, Pair
 from replay.simulated.truth import make_rng
@@ -71,6 +74,21 @@ MAX_ROTATOR_DEG = 80.0
 N_WAVES = 6
 STATIC_SEED = 2026
 
+LIGHT_BY_RADIUS_MM = {0: 1.0, 200: 0.986, 280: 0.946, 310: 0.92, 317: 0.88, 325: 0.78, 350: 0.50, 365: 0.19, 375: 0.0}
+"""Illumination of LSSTCam relative to its axis, rounded from the model in LSSTDESC/imSim."""
+VIGNETTING_STEP_PX = 4
+"""Number of rows that share their vignetting, to save time."""
+
+
+def vignette(light: NDArray[np.float32], detector: Detector) -> None:
+    """Dim the light on a CCD in place, by the distance of each pixel from the axis."""
+    columns = np.arange(detector.width)
+    radii_mm, fractions = zip(*LIGHT_BY_RADIUS_MM.items(), strict=True)
+    for first in range(0, detector.height, VIGNETTING_STEP_PX):
+        middle_row = np.full(detector.width, first + (VIGNETTING_STEP_PX - 1) / 2)
+        radius_mm = np.hypot(*detector_to_focal_plane(detector, columns, middle_row))
+        light[first : first + VIGNETTING_STEP_PX] *= np.interp(radius_mm, radii_mm, fractions).astype(np.float32)
+
 
 def _smooth_pattern(seed: tuple[int, ...], x_deg: Array | float, y_deg: Array | float) -> Array:
     """Return a random sum of waves about as long as the field is wide. Its expected variance is 1."""
@@ -104,6 +122,12 @@ class AsBuilt(FiniteFrozenModel):
     astigmatism_gradient_um_per_deg: Pair = ZERO_PAIR
     jitter_arcsec: Pair = Field(default=ZERO_PAIR, description="Direction and rms of a vibration.")
     air_seed: int = 0
+    has_real_camera: bool = Field(
+        default=False,
+        exclude_if=not_,
+        description="Whether the light falls off as `LIGHT_BY_RADIUS_MM` says, and the corner sensors see a focus offset. "
+        "Recordings without it keep their pixels.",
+    )
 
     def wavefront_um(self, x_deg: float, y_deg: float) -> dict[int, float]:
         """Return the wavefront at a field angle, beyond that of the design, by Noll index."""
@@ -139,7 +163,7 @@ class AsBuiltTelescope:
     def at_rest(self, band: str | None) -> AsBuilt:
         """Return the state with the static aberrations alone, for calibrations and measurements of the optics."""
         throughput = self._throughputs.get(band or "", 1.0)
-        return AsBuilt(zero_point_mag=PREDICTED_ZERO_POINT + 2.5 * math.log10(throughput))
+        return AsBuilt(zero_point_mag=PREDICTED_ZERO_POINT + 2.5 * math.log10(throughput), has_real_camera=True)
 
     def observe(self, band: str | None, time: datetime, *, seeing_arcsec: float, is_loop_open: bool) -> AsBuilt:
         """Return the state during the next science exposure."""
@@ -153,6 +177,7 @@ class AsBuiltTelescope:
         direction = rng.uniform(0.0, math.pi)
         return AsBuilt(
             zero_point_mag=self.at_rest(band).zero_point_mag,
+            has_real_camera=True,
             rotator_deg=rng.uniform(-MAX_ROTATOR_DEG, MAX_ROTATOR_DEG),
             residuals_um={j: um * term for (j, um), term in zip(self._scatters.items(), terms, strict=True)},
             focus_gradient_um_per_deg=(FOCUS_GRADIENT_UM_PER_DEG * focus_x, FOCUS_GRADIENT_UM_PER_DEG * focus_y),

@@ -91,7 +91,7 @@ class InjectedCauses(FiniteFrozenModel):
         default=0.0, ge=-1, le=1, exclude_if=not_, description="Error of the rotator, which draws arcs about the axis."
     )
     dome_vignetting: float = Field(
-        default=0.0, ge=0, lt=1, exclude_if=not_, description="Fraction of the beam that the dome blocks on the axis."
+        default=0.0, ge=0, le=1, exclude_if=not_, description="Fraction of the beam that the dome blocks on the axis."
     )
     coma_um: Pair = Field(
         default=ZERO_PAIR, exclude_if=lambda coma: not any(coma), description="Coma, which makes the PSF lopsided."
@@ -137,7 +137,7 @@ def stray_light_at(causes: InjectedCauses, camera: Camera, detector: Detector) -
 
 def unblocked_fraction_at(causes: InjectedCauses, camera: Camera, detector: Detector) -> float:
     """Return the fraction of the light of stars and sky that passes the dome on its way to a detector."""
-    if not causes.dome_vignetting:
-        return 1.0
+    if causes.dome_vignetting in {0.0, 1.0}:
+        return 1.0 - causes.dome_vignetting
     y_deg = camera.plate_scale_arcsec_per_mm / 3600.0 * detector.y_mm
     return min(max(1.0 - causes.dome_vignetting - DOME_GRADIENT_PER_DEG * y_deg, 0.0), 1.0)

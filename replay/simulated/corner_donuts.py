@@ -56,13 +56,16 @@ def add_corner_donuts(
     # Z4 to Z8 in the camera's axes. A plan uses focal-plane axes, which swap x and y.
     zernikes_um = [0.0, 0.0, -astigmatism, coma_x, coma_y]
     fwhm_px = fwhm_arcsec / (camera.plate_scale_arcsec_per_mm * detector.pixel_mm)
-    half_size_px = math.ceil(1.35 * abs(detector.z_mm) / math.sqrt(4 * camera.f_ratio**2 - 1) / detector.pixel_mm)
+    defocus_mm = -detector.z_mm
+    if exposure.as_built is not None and exposure.as_built.has_real_camera:
+        defocus_mm += exposure.causes.focus_offset_um / 1000.0
+    half_size_px = math.ceil(1.35 * abs(defocus_mm) / math.sqrt(4 * camera.f_ratio**2 - 1) / detector.pixel_mm)
     for star_x, star_y, star_flux in zip(x, y, flux, strict=True):
         x_deg, y_deg = focal_plane_to_field_angle(camera, *detector_to_focal_plane(detector, star_x, star_y))
         model = DonutModel(
             camera.name,
             band=str(exposure.physical_filter)[0],
-            defocus_mm=-detector.z_mm,
+            defocus_mm=defocus_mm,
             thx_rad=math.radians(float(y_deg)),
             thy_rad=math.radians(float(x_deg)),
             size_px=2 * half_size_px + 1,

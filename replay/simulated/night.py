@@ -8,11 +8,12 @@ from pathlib import Path
 
 import numpy as np
 
-from rapid.definitions.camera.models import Camera, Detector
+from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.naming import raw_key
 from rapid.errors import ConfigurationError
 from replay.simulated.fits_writer import CardValue, raw_bytes, write_atomically
+from replay.simulated.guider_files import make_guider_file
 from replay.simulated.plan import NightPlan, PlannedExposure
 from replay.simulated.render import Renderer, StarTruth
 from replay.simulated.rubin_headers import describe_vignetting, make_rubin_cards
@@ -22,6 +23,7 @@ PLAN_FILE = "plan.json"
 
 HEADER_INSTRUMENT_NAMES = {"LSSTComCam": "ComCam"}
 """Cameras that have another name in the headers of their raws."""
+GUIDER_SUFFIX = "_guider.fits"
 READ_OUT_S = 2.4
 """Time from the end of an exposure to the writing of its raws."""
 
@@ -57,8 +59,8 @@ def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector
         "FILENAME": f"{exposure.obs_id}_{detector.name}.fits",
         "IMGTYPE": exposure.header_type,
         "TESTTYPE": exposure.header_type,
-        "REASON": exposure.image_type.value,
-        "PROGRAM": "SIMULATED",
+        "REASON": exposure.reason or exposure.image_type.value,
+        "PROGRAM": exposure.program or "SIMULATED",
         "OBJECT": exposure.object_name,
         "GROUPID": exposure.group_id,
         "CURINDEX": exposure.group_index,
@@ -79,14 +81,14 @@ def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector
         "DEC": exposure.dec_deg,
         "RASTART": exposure.ra_deg,
         "DECSTART": exposure.dec_deg,
-        "ROTPA": 0.0 if exposure.sees_sky else None,
+        "ROTPA": exposure.sky_angle_deg if exposure.sees_sky else None,
         "ROTCOORD": "sky" if exposure.sees_sky else None,
         "ELSTART": exposure.elevation_deg,
         "AZSTART": exposure.azimuth_deg,
         "ELEND": exposure.elevation_deg,
         "AZEND": exposure.azimuth_deg,
         "AMSTART": airmass,
-        "FOCUSZ": float(exposure.focus_z_mm),
+        "FOCUSZ": exposure.hexapod_mm + exposure.focus_z_mm,
         "VIGN_MIN": describe_vignetting(exposure),
         "SEEING": round(monitor_arcsec, 3) if exposure.sees_sky else None,
         "AIRTEMP": 8.5,
@@ -183,24 +185,35 @@ class NightSimulator:
         base = raw_key(self.camera.name, exposure.obs_id, "R").rsplit("/", 1)[0]
         if not self.plan.one_folder:
             yield f"{base}/{exposure.obs_id}_expectedSensors.json", expected_sensors(exposure, self.camera)
+        if self.plan.with_guiders and exposure.sees_sky and not exposure.defocus_mm:
+            yield from self._make_guider_files(exposure)
         stars: dict[int, StarTruth | None] = {}
         jobs = [self._pool.submit(self._render, exposure, detector_id) for detector_id in exposure.detectors]
         for job in jobs:
             detector_id, data, truth = job.result()
             stars[detector_id] = truth
-            key = raw_key(self.camera.name, exposure.obs_id, self.camera.by_id[detector_id].name)
-            camera_folder, *_, file_name = key.split("/")
-            yield f"{camera_folder}/{file_name}" if self.plan.one_folder else key, data
+            yield self._make_key(exposure, self.camera.by_id[detector_id]), data
         if self._truth_dir is not None:
             path = self._truth_dir / f"{exposure.obs_id}.json"
             write_atomically(path, _serialize_truth(exposure, stars, self.camera))
+
+    def _make_key(self, exposure: PlannedExposure, detector: Detector) -> str:
+        key = raw_key(self.camera.name, exposure.obs_id, detector.name)
+        camera_folder, *_, file_name = key.split("/")
+        return f"{camera_folder}/{file_name}" if self.plan.one_folder else key
+
+    def _make_guider_files(self, exposure: PlannedExposure) -> Iterator[tuple[str, bytes]]:
+        for detector in self.camera.detectors:
+            if detector.purpose is DetectorPurpose.GUIDER:
+                key = self._make_key(exposure, detector).removesuffix(".fits") + GUIDER_SUFFIX
+                yield key, make_guider_file(exposure, self.camera, detector, seed=self.plan.seed)
 
     def take(self, exposure: PlannedExposure) -> Iterator[int]:
         """Take one exposure: yield each detector's number once its raw is delivered."""
         detector_ids = iter(exposure.detectors)
         for key, data in self.raws(exposure):
             self._sink(key, data)
-            if not key.endswith(".json"):
+            if not key.endswith((".json", GUIDER_SUFFIX)):
                 yield next(detector_ids)
 
 

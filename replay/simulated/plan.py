@@ -6,8 +6,9 @@ with all their header values and true conditions.
 
 import math
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from datetime import datetime, timedelta
+from operator import not_
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
@@ -28,9 +29,12 @@ from rapid.definitions.exposure.translate import filter_to_band
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError, NotFoundError
 from replay.simulated.as_built import AsBuilt, AsBuiltTelescope
+from replay.simulated.blocks import Block, DonutBlock, ScienceBlock, SweepBlock, count_exposures, expand_block
 from replay.simulated.causes import NO_CAUSES, InjectedCauses
 from replay.simulated.ordinary_sky import OrdinarySky, SkySimulator
-from replay.simulated.scene import Scene, TargetKind, make_steady_scene
+from replay.simulated.rubin_scripts import RUBIN_CAMERAS, ObservingScripts, predict_hexapod_mm
+from replay.simulated.scene import Scene, TargetKind, make_clear_scene, make_steady_scene
+from replay.simulated.sky_model import to_equatorial, to_horizontal
 from replay.simulated.star_image import Turbulence
 
 MAX_SEQ_NUM = 99_999
@@ -38,90 +42,7 @@ MAX_SEQ_NUM = 99_999
 
 MAX_SEED = 2**63 - 1
 
-
-class BiasBlock(FiniteFrozenModel):
-    """Bias exposures."""
-
-    kind: Literal["bias"]
-    n: int = Field(gt=0, description="Number of exposures.")
-
-
-class DarkBlock(FiniteFrozenModel):
-    """Dark exposures."""
-
-    kind: Literal["dark"]
-    n: int = Field(gt=0, description="Number of exposures.")
-    exposure_time_s: float = Field(gt=0, description="Exposure time [s].")
-
-
-class FlatBlock(FiniteFrozenModel):
-    """Flat exposures of one filter."""
-
-    kind: Literal["flat"]
-    n: int = Field(gt=0, description="Number of exposures.")
-    physical_filter: str = Field(description="Filter, as the camera names it.")
-    level_e: float = Field(default=20_000, gt=0, description="Light at the optical axis [electron/px].")
-    exposure_time_s: float = Field(default=5.0, gt=0, description="Exposure time [s].")
-
-
-class ScienceBlock(FiniteFrozenModel):
-    """Science exposures of one field and filter."""
-
-    kind: Literal["science"]
-    n: int = Field(gt=0, description="Number of exposures.")
-    physical_filter: str = Field(description="Filter, as the camera names it.")
-    exposure_time_s: float = Field(default=30.0, gt=0, description="Exposure time [s].")
-    seeing_arcsec: float = Field(default=0.8, gt=0, description="FWHM of the seeing [arcsec].")
-    sky_e_s: float = Field(default=30.0, ge=0, description="Sky [electron/px/s].")
-    transparency: float = Field(
-        default=1.0, gt=0, le=1, description="Fraction of the starlight that passes the clouds."
-    )
-    zernikes_um: tuple[float, ...] = Field(
-        default=(),
-        max_length=3,
-        description="Coma x, coma y, astigmatism [um], as the corner wavefront sensors see them.",
-    )
-    field: str = Field(default="DEEP_F12", description="Name of the field.")
-    ra_deg: float = Field(default=60.0, description="Right ascension of the field [deg].")
-    dec_deg: float = Field(default=-30.0, description="Declination of the field [deg].")
-    target: TargetKind | None = Field(
-        default=None, description="An extended target at the centre, among bright stars; not under an ordinary sky."
-    )
-    missing: dict[int, tuple[int | str, ...]] = Field(
-        default_factory=dict,
-        description="Detectors that are not read out, by the exposure's index in the block, from 0.",
-    )
-    causes: InjectedCauses = Field(default=NO_CAUSES, description="Faults of the block's exposures.")
-
-
-class SweepBlock(FiniteFrozenModel):
-    """A focus sweep."""
-
-    kind: Literal["focus_sweep"]
-    positions_mm: tuple[float, ...] = Field(min_length=3, description="Focus positions, absolute [mm].")
-    physical_filter: str = Field(description="Filter, as the camera names it.")
-    exposure_time_s: float = Field(default=15.0, gt=0, description="Exposure time [s].")
-    seeing_arcsec: float = Field(default=0.8, gt=0, description="FWHM of the seeing [arcsec].")
-    sky_e_s: float = Field(default=30.0, ge=0, description="Sky [electron/px/s].")
-
-
-class DonutBlock(FiniteFrozenModel):
-    """An intra- and an extra-focal image."""
-
-    kind: Literal["donut_pair"]
-    defocus_mm: float = Field(default=1.5, gt=0, description="Defocus on either side [mm].")
-    physical_filter: str = Field(description="Filter, as the camera names it.")
-    exposure_time_s: float = Field(default=15.0, gt=0, description="Exposure time [s].")
-    seeing_arcsec: float = Field(default=0.8, gt=0, description="FWHM of the seeing [arcsec].")
-    sky_e_s: float = Field(default=30.0, ge=0, description="Sky [electron/px/s].")
-    zernikes_um: tuple[float, ...] = Field(
-        default=(0.1, -0.05, 0.15), max_length=3, description="Coma x, coma y, astigmatism [um]."
-    )
-
-
-Block = Annotated[
-    BiasBlock | DarkBlock | FlatBlock | ScienceBlock | SweepBlock | DonutBlock, Field(discriminator="kind")
-]
+DEFAULT_BEST_FOCUS_MM = 0.03
 
 
 class PlannedExposure(FiniteFrozenModel):
@@ -163,6 +84,12 @@ class PlannedExposure(FiniteFrozenModel):
     # Left out when absent, so that recordings without an ordinary sky keep their format.
     scene: Scene | None = Field(default=None, exclude_if=lambda scene: scene is None)
     as_built: AsBuilt | None = Field(default=None, exclude_if=lambda state: state is None)
+    reason: str | None = Field(default=None, exclude_if=not_)
+    program: str | None = Field(default=None, exclude_if=not_)
+    sky_angle_deg: float = Field(default=0.0, exclude_if=not_)
+    hexapod_mm: float = Field(default=0.0, exclude_if=not_)
+    """The position of the hexapod to which ``focus_z_mm`` and ``best_focus_mm`` are relative."""
+    bright_stars_per_deg2: float = Field(default=0.0, exclude_if=not_)
     detectors: tuple[int, ...]
 
 
@@ -189,7 +116,11 @@ class NightPlan(FiniteFrozenModel):
         default=(), description="Detectors read out; all science detectors if empty."
     )
     stars_per_detector: int = Field(default=400, ge=0, description="Number of stars on each detector.")
-    best_focus_mm: float = Field(default=0.03, description="Position of best focus at the start [mm].")
+    best_focus_mm: float = Field(
+        default=DEFAULT_BEST_FOCUS_MM,
+        description="Position of best focus at the start [mm]. Unless the plan sets it or has a sweep, the hexapod of "
+        "Rubin's telescope adds some millimetres, which change with the elevation.",
+    )
     focus_drift_um: float = Field(default=0.0, description="Drift of best focus over the night [um].")
     seeing_history_arcsec: tuple[PositiveFloat, ...] = Field(
         default=(), description="Seeing over the sky exposures of the night, evenly spaced; the blocks' own if empty."
@@ -212,6 +143,9 @@ class NightPlan(FiniteFrozenModel):
     )
     with_catalogue: bool = Field(default=False, description="Write the stars as a reference catalogue.")
     with_telemetry: bool = Field(default=False, description="Write the telemetry of the Simonyi Survey Telescope.")
+    with_guiders: bool = Field(
+        default=False, description="Write the guiders' files of science blocks, before the CCDs'."
+    )
     first_seq_num: int = Field(default=1, ge=1, le=MAX_SEQ_NUM, description="Sequence number of the first exposure.")
     header_cards: dict[HeaderKey, HeaderValue] = Field(
         default_factory=dict, description="FITS cards that are added to every raw, or that replace the simulated ones."
@@ -236,12 +170,10 @@ class NightPlan(FiniteFrozenModel):
         telescope = self._build_telescope(camera)
         working_ids = camera.science_ids - (camera.known_dead_ids if telescope else frozenset())
         detectors = _resolve_detectors("detectors", self.detectors, camera) or tuple(sorted(working_ids))
-        n_exposures = sum(_count_exposures(block) for block in self.blocks)
+        n_exposures = sum(count_exposures(block) for block in self.blocks)
         self._validate_for_camera(camera, detectors, n_exposures)
         n_sky = sum(
-            _count_exposures(block)
-            for block in self.blocks
-            if isinstance(block, ScienceBlock | SweepBlock | DonutBlock)
+            count_exposures(block) for block in self.blocks if isinstance(block, ScienceBlock | SweepBlock | DonutBlock)
         )
         n_science = sum(block.n for block in self.blocks if isinstance(block, ScienceBlock))
         sky = self.sky and SkySimulator(self.sky, camera, detectors=detectors, day_obs=self.day_obs, seed=self.seed)
@@ -250,13 +182,16 @@ class NightPlan(FiniteFrozenModel):
         begin = sky.start - timedelta(hours=4) if sky else day + timedelta(hours=20)
         planned: list[PlannedExposure] = []
         seed_by_field: dict[tuple[object, ...], int] = {}
+        tracked_since: dict[tuple[object, ...], datetime] = {}
+        scripts = ObservingScripts()
         for block_index, block in enumerate(self.blocks):
             if isinstance(block, ScienceBlock | SweepBlock | DonutBlock):
                 begin = max(begin, sky.start if sky else day + timedelta(hours=24))  # the night begins
             is_traced = camera.name in OPTICS_BY_CAMERA or (
                 isinstance(block, ScienceBlock) and block.causes.changes_psf
             )
-            for block_values in _expand_block(block, block_index, self.seed):
+            block_begin = begin
+            for block_values in expand_block(block, block_index, self.seed):
                 seq_num = self.first_seq_num + len(planned)
                 progress = len(planned) / max(n_exposures - 1, 1)
                 missing_detectors: Any = _resolve_detectors("missing", block_values.pop("absent", ()), camera)  # type: ignore[arg-type]  # the value comes from a validated field
@@ -282,7 +217,13 @@ class NightPlan(FiniteFrozenModel):
                     values["causes"] = _resolve_amps(
                         f"blocks.{block_index}.{block.kind}.causes", values["causes"], camera
                     )
-                interval_s = max(self.cadence_s, values["exposure_time_s"] + 4)
+                interval_s = max(self.cadence_s, values["exposure_time_s"] + 4) + block.pause_s
+                if isinstance(block, ScienceBlock) and block.az_el_deg:
+                    since = tracked_since.setdefault((block.field, block.az_el_deg), begin)
+                    values |= _track_field(block.az_el_deg, camera, since=since, at=begin)
+                    values["scene"] = make_clear_scene(
+                        filter_to_band(block.physical_filter), values["elevation_deg"], block.seeing_arcsec
+                    )
                 if values.get("sees_sky"):
                     # Reuse the stars of a field. Stars have no colours here, so each filter gets a different set of stars.
                     field_key = values["ra_deg"], values["dec_deg"], values["physical_filter"], values["object_name"]
@@ -309,9 +250,19 @@ class NightPlan(FiniteFrozenModel):
                         if isinstance(block, ScienceBlock)
                         else telescope.at_rest(band)
                     )
+                if camera.name in RUBIN_CAMERAS:
+                    values |= scripts.label(block, begin, is_first=begin == block_begin)
+                    values["hexapod_mm"] = self._place_hexapod(camera, values.get("elevation_deg"))
                 planned.append(PlannedExposure.model_validate(values))
                 begin += timedelta(seconds=interval_s)
         return planned
+
+    def _place_hexapod(self, camera: Camera, elevation_deg: float | None) -> float:
+        """Return the hexapod's position in focus [mm]; 0 if the plan has absolute positions of its own."""
+        has_sweep = any(isinstance(block, SweepBlock) for block in self.blocks)
+        if has_sweep or self.best_focus_mm != DEFAULT_BEST_FOCUS_MM:
+            return 0.0
+        return predict_hexapod_mm(camera.name, elevation_deg)
 
     def _build_telescope(self, camera: Camera) -> AsBuiltTelescope | None:
         """Return the telescope as built; None for the ideal one."""
@@ -343,6 +294,13 @@ class NightPlan(FiniteFrozenModel):
                     )
                 if set(detectors) <= set(_resolve_detectors(f"{field}.missing.{index}", missing_detectors, camera)):
                     raise ConfigurationError(f"{field}.missing.{index}", "leaves no detector to read out")
+
+
+def _track_field(az_el_deg: tuple[float, float], camera: Camera, *, since: datetime, at: datetime) -> dict[str, float]:
+    """Return the pointing of a telescope that has followed the sky since it was at an azimuth and elevation."""
+    ra_deg, dec_deg = to_equatorial(*az_el_deg, since, camera)
+    azimuth_deg, elevation_deg = to_horizontal(ra_deg, dec_deg, at, camera)
+    return {"ra_deg": ra_deg, "dec_deg": dec_deg, "azimuth_deg": azimuth_deg, "elevation_deg": elevation_deg}
 
 
 def _make_scene(target: TargetKind, values: dict[str, Any], camera: Camera) -> Scene:
@@ -397,69 +355,6 @@ def _interpolate(history: tuple[float, ...], night_fraction: float) -> float:
     before = min(int(position), len(history) - 1)
     after = min(before + 1, len(history) - 1)
     return history[before] + (history[after] - history[before]) * (position - before)
-
-
-def _count_exposures(block: Block) -> int:
-    if isinstance(block, SweepBlock):
-        return len(block.positions_mm)
-    return 2 if isinstance(block, DonutBlock) else block.n
-
-
-def _expand_block(block: Block, block_index: int, seed: int) -> Iterator[dict[str, object]]:
-    """Yield the field values of each exposure of a block."""
-    n = _count_exposures(block)
-    for index in range(n):
-        values: dict[str, object] = {"group_index": index + 1, "group_size": n, "physical_filter": None}
-        time_s = 0.0 if isinstance(block, BiasBlock) else block.exposure_time_s
-        values |= {"exposure_time_s": time_s, "dark_time_s": time_s}
-        if isinstance(block, BiasBlock | DarkBlock | FlatBlock):
-            values |= {"image_type": ImageType(block.kind), "header_type": block.kind.upper()}
-        if isinstance(block, FlatBlock):
-            values |= {"physical_filter": block.physical_filter, "level_e": block.level_e}
-        elif isinstance(block, ScienceBlock | SweepBlock | DonutBlock):
-            values |= {
-                "physical_filter": block.physical_filter,
-                "sees_sky": True,
-                "seeing_arcsec": block.seeing_arcsec,
-                "level_e": block.sky_e_s * block.exposure_time_s,
-                "elevation_deg": 62.0 + 2.0 * block_index + 0.4 * index,
-                "azimuth_deg": 110.0 + 3.0 * block_index,
-                "ra_deg": 60.0,
-                "dec_deg": -30.0,
-                "field_seed": seed * 1000 + block_index,
-                "object_name": f"FIELD_{block_index:02d}",
-            }
-            values |= _make_sky_values(block, index)
-        yield values
-
-
-def _make_sky_values(block: ScienceBlock | SweepBlock | DonutBlock, index: int) -> dict[str, object]:
-    if isinstance(block, ScienceBlock):
-        return {
-            "image_type": ImageType.SCIENCE,
-            "header_type": "OBJECT",
-            "transparency": block.transparency,
-            "zernikes_um": block.zernikes_um,
-            "causes": block.causes,
-            "object_name": block.field,
-            "ra_deg": block.ra_deg,
-            "dec_deg": block.dec_deg,
-            "absent": block.missing.get(index, ()),
-            # Each science exposure is a group of its own.
-            "group_id": f"{block.field}-{index:03d}",
-            "group_index": 1,
-            "group_size": 1,
-        }
-    if isinstance(block, SweepBlock):
-        return {"image_type": ImageType.FOCUS, "header_type": "FOCUS", "focus_z_mm": block.positions_mm[index]}
-    sign = -1.0 if index == 0 else 1.0
-    return {
-        "image_type": ImageType.CWFS,
-        "header_type": "CWFS",
-        "defocus_mm": sign * block.defocus_mm,
-        "focus_z_mm": sign * block.defocus_mm,
-        "zernikes_um": block.zernikes_um,
-    }
 
 
 def load_plan(path: Path) -> NightPlan:

@@ -11,7 +11,7 @@ from payloads.astrometry.matching import Pointing, pixels_to_field_angle, unproj
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.translate import filter_to_band
 from replay.simulated.plan import PlannedExposure
-from replay.simulated.render import catalogue
+from replay.simulated.render import list_field_stars
 
 
 def write_reference_catalogue(directory: Path, exposures: Sequence[PlannedExposure], camera: Camera) -> int:
@@ -25,9 +25,9 @@ def write_reference_catalogue(directory: Path, exposures: Sequence[PlannedExposu
             fields.setdefault((exposure.ra_deg, exposure.dec_deg), exposure)
     stars = [np.empty((3, 0))]
     for (ra_deg, dec_deg), exposure in fields.items():
-        pointing = Pointing(ra_deg, dec_deg, 0.0, camera.parity)
+        pointing = Pointing(ra_deg, dec_deg, exposure.sky_angle_deg, camera.parity)
         for detector in (camera.by_id[number] for number in exposure.detectors):
-            x, y, magnitude = catalogue(camera, detector, exposure.field_seed, exposure.stars_per_detector)
+            x, y, magnitude = list_field_stars(exposure, camera, detector, exposure.field_seed)
             points = pointing.to_plane(*pixels_to_field_angle(camera, detector, x, y))
             stars.append(np.array([*unproject(points, centre_ra_deg=ra_deg, centre_dec_deg=dec_deg), magnitude]))
     ra, dec, magnitude = np.concatenate(stars, axis=1)

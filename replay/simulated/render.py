@@ -16,6 +16,7 @@ from numpy.typing import NDArray
 from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
 from replay.simulated import extended_sources, kernels
+from replay.simulated.as_built import vignette
 from replay.simulated.blurred_moffat_stars import add_blurred_moffat_stars
 from replay.simulated.causes import stray_light_at, transparency_at, unblocked_fraction_at
 from replay.simulated.corner_donuts import add_corner_donuts, has_corner_donuts
@@ -99,6 +100,25 @@ def catalogue(camera: Camera, detector: Detector, field_seed: int, stars_per_det
     # dlogN/dm = 0.3 between the bright and the faint limit.
     magnitude = extended_sources.draw_magnitudes(rng, n, (16.5, 22.5), slope=0.3)
     return x, y, magnitude
+
+
+def list_field_stars(
+    exposure: PlannedExposure, camera: Camera, detector: Detector, field_seed: int
+) -> tuple[Array, ...]:
+    """Return the stars of `catalogue`, and those of the field that are brighter."""
+    stars = catalogue(camera, detector, field_seed, exposure.stars_per_detector)
+    if not exposure.bright_stars_per_deg2:
+        return stars
+    rng = make_rng(field_seed, detector.id, 10)
+    area_deg2 = np.prod(detector.focal_plane_size_mm) * (camera.plate_scale_arcsec_per_mm / 3600.0) ** 2
+    # The density counts the stars down to 16 mag, and the catalogue begins half a magnitude fainter.
+    n = int(rng.poisson(exposure.bright_stars_per_deg2 * area_deg2 * 10 ** (0.3 * 0.5)))
+    bright_stars = (
+        rng.uniform(0, detector.width, n),
+        rng.uniform(0, detector.height, n),
+        extended_sources.draw_magnitudes(rng, n, (11.0, 16.5), slope=0.3),
+    )
+    return tuple(np.concatenate(pair) for pair in zip(stars, bright_stars, strict=True))
 
 
 def donut_radius_px(defocus_mm: float, f_ratio: float, pixel_mm: float) -> float:
@@ -185,7 +205,7 @@ def _shifted_target(scene: Scene, camera: Camera) -> Target | None:
 
 def _visible_stars(exposure: PlannedExposure, camera: Camera, detector: Detector, field_seed: int) -> tuple[Array, ...]:
     """Return x, y [px] and magnitude of the stars on a detector, with the pointing error and any globular cluster."""
-    x, y, magnitude = catalogue(camera, detector, field_seed, exposure.stars_per_detector)
+    x, y, magnitude = list_field_stars(exposure, camera, detector, field_seed)
     if exposure.scene is None:
         return x, y, magnitude
     # Wrap positions around the detector, because there is no catalogue of the stars that would shift in from outside.
@@ -397,11 +417,15 @@ class Renderer:
             level_e += stray_light_at(exposure.causes, self.camera, detector) * exposure.exposure_time_s
         signal = self._buffers.get("signal", shape)
         vig_a, vig_b = vignetting_coefficients(self.camera, is_as_built=exposure.as_built is not None)
+        has_real_vignetting = exposure.as_built is not None and exposure.as_built.has_real_camera
+        dark_e = truth.dark_current_e_s * exposure.dark_time_s
+        if has_real_vignetting:
+            vig_a = vig_b = 0.0
         w_mm, h_mm = detector.focal_plane_size_mm
         kernels.expose(
             source_light,
             level_e,
-            truth.dark_current_e_s * exposure.dark_time_s,
+            dark_e,
             detector.x_mm - w_mm / 2,
             detector.y_mm - h_mm / 2,
             detector.pixel_mm,
@@ -412,6 +436,10 @@ class Renderer:
             response_offsets,
             signal,
         )
+        if has_real_vignetting and (level_e or stars):
+            signal -= np.float32(dark_e)
+            vignette(signal, detector)
+            signal += np.float32(dark_e)
         signal[truth.hot_y, truth.hot_x] += truth.hot_rate_e_s * np.float32(exposure.dark_time_s)
         if level_e:
             signal[:, truth.bad_columns] *= np.float32(0.3)
@@ -421,7 +449,9 @@ class Renderer:
             _add_cosmic_rays(rng, signal, 0.03 * area_cm2 * exposure.dark_time_s)
         stack = self._read_out(signal, detector, _apply_noisy_amps(truth, exposure, detector), rng, fixed_pattern_rng)
         known_faults = self.camera.known_faults if exposure.as_built else ()
-        known_dead = [fault.amp for fault in known_faults if fault.detector == detector.name]
+        known_dead = [
+            fault.amp for fault in known_faults if fault.detector == detector.name and not fault.is_intermittent
+        ]
         for index, amp in enumerate(detector.amps):
             if amp.name in (*known_dead, *exposure.causes.dead_amps.get(detector.id, ())):
                 stack[index] = np.rint(rng.normal(truth.amps[index].bias_level_adu, DEAD_NOISE_ADU, stack[index].shape))

@@ -1,10 +1,12 @@
 """The true observing conditions of one simulated exposure that vary on a normal night and are not faults."""
 
+import math
 from enum import StrEnum
 
 from pydantic import Field
 
 from rapid.documents import FiniteFrozenModel
+from replay.simulated.sky_model import BANDS, seeing_factor
 
 
 class TargetKind(StrEnum):
@@ -59,4 +61,20 @@ def make_steady_scene(kind: TargetKind, *, airmass: float, seeing_arcsec: float,
         galaxies_per_detector=30,
         bright_stars_per_detector=14,
         target=Target(kind=kind, x_mm=0.0, y_mm=0.0, radius_mm=0.08 * field_size_mm, peak_e_s=60.0),
+    )
+
+
+def make_clear_scene(band_name: str | None, elevation_deg: float, seeing_arcsec: float) -> Scene:
+    """Return a sky with only stars, which have the zero point and the extinction of their band."""
+    band = BANDS.get(band_name or "", BANDS["r"])
+    airmass = 1.0 / math.sin(math.radians(max(elevation_deg, 1.0)))
+    return Scene(
+        airmass=airmass,
+        zenith_seeing_arcsec=seeing_arcsec / seeing_factor(band, airmass),
+        moon_sky_ratio=1.0,
+        band_offset_mag=band.offset_mag,
+        extinction_mag_per_airmass=band.extinction_mag_per_airmass,
+        throughput=1.0,
+        pointing_error_arcsec=(0.0, 0.0),
+        galaxies_per_detector=0,
     )

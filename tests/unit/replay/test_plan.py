@@ -29,7 +29,7 @@ def test_the_default_night_begins_with_a_picture_of_the_sky_and_has_every_kind()
     assert {ImageType.DARK, ImageType.FLAT, ImageType.SCIENCE, ImageType.FOCUS, ImageType.CWFS} <= set(kinds)
 
 
-def test_groups_carry_their_size_and_a_sweep_its_positions():
+def test_rubins_images_are_commands_of_their_own_and_a_sweep_has_its_positions():
     plan = NightPlan.model_validate(
         {"camera": "LSSTComCam", "day_obs": 20261120, "blocks": [
             {"kind": "focus_sweep", "positions_mm": [-0.1, 0.0, 0.1], "physical_filter": "r_03"},
@@ -38,7 +38,7 @@ def test_groups_carry_their_size_and_a_sweep_its_positions():
         ]}
     )  # fmt: skip
     sweep, pair, science = plan.exposures()[:3], plan.exposures()[3:5], plan.exposures()[5:]
-    assert [(e.group_index, e.group_size, e.focus_z_mm) for e in sweep] == [(1, 3, -0.1), (2, 3, 0.0), (3, 3, 0.1)]
+    assert [(e.group_index, e.group_size, e.focus_z_mm) for e in sweep] == [(1, 1, -0.1), (1, 1, 0.0), (1, 1, 0.1)]
     assert [e.focus_z_mm for e in pair] == [-1.5, 1.5]
     assert science[0].detectors == tuple(range(9))
     assert science[1].detectors == tuple(range(1, 8))
@@ -83,9 +83,9 @@ def test_a_mistake_names_the_field(tmp_path, text, field):
 
 
 def test_the_fields_that_are_named_are_those_of_the_block(tmp_path):
-    text = "camera: LSSTComCam\nday_obs: 20261120\nblocks: [{kind: flat, n: 1, causes: {}}]"
+    text = "camera: LSSTComCam\nday_obs: 20261120\nblocks: [{kind: flat, n: 1, transparency: 1}]"
     (tmp_path / "plan.yaml").write_text(text)
-    with pytest.raises(ConfigurationError, match="known: kind, n, physical_filter, level_e"):
+    with pytest.raises(ConfigurationError, match=r"known: .*kind, n, physical_filter, level_e"):
         load_plan(tmp_path / "plan.yaml")
 
 
