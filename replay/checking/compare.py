@@ -62,7 +62,8 @@ class Tolerances(FrozenModel):
     default: Tolerance = Tolerance(rel=1e-3, abs=1e-6)
     metrics: dict[MetricPattern, Tolerance] = Field(default_factory=dict)
     ignore: tuple[str, ...] = Field(
-        default=(), description="Metrics to leave out. If unset, these are times (`*_s`), but not rates."
+        default=(),
+        description="Metrics to leave out. If unset, these are times (`*_s`), but not rates.",
     )
     pipelines: tuple[str, ...] = Field(default=(), description="Pipelines to compare; all if empty.")
     latency: LatencyBudget | None = Field(
@@ -409,7 +410,8 @@ def _compare_values(
         location = f"{owner} {part}".rstrip()
         actual = replayed_metrics.get(path)
         tolerance = tolerances.for_metric(metric)
-        if tolerance is None:
+        is_sentence = report.compares_outcomes and metric.endswith("_note")  # It may be reworded, like a verdict.
+        if tolerance is None or is_sentence:
             continue
         report.n_values += 1
         if expected is None and actual is None:

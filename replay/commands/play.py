@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import logging
 import math
 import signal
 import sys
@@ -310,11 +311,14 @@ def _play_in_system(
     max_gap_s: float | None,
     control: Path,
 ) -> None:
+    import structlog
+
     from replay.playing.clock import ClockState
     from replay.playing.control import ControlSocket, read_terminal_keys
     from replay.playing.system import replay_night
     from replay.recording.files import write_replay
 
+    structlog.configure(wrapper_class=structlog.make_filtering_bound_logger(logging.WARNING))  # for the builds
     state: dict[str, Any] = {}
 
     def report_progress(progress: "PlayProgress") -> None:

@@ -3,7 +3,7 @@
 import asyncio
 import signal
 import sys
-from contextlib import closing
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -11,7 +11,7 @@ import typer
 
 from rapid.base.text.plain_text import get_raw_stdout, one_line
 from rapid.base.text.plurals import pluralize
-from rapid.errors import ConfigurationError
+from rapid.errors import ConfigurationError, StoreError
 from replay.commands.arguments import read_day
 from replay.recording.models import PixelKind
 
@@ -58,6 +58,7 @@ def record(
 
     Example: rapid replay record --from-results 20261120 --raws night/raws --data data --out n.zip
     """
+    from rapid.definitions.exposure.ids import exposure_id_to_day_obs
     from rapid.definitions.fwhm_limit import read_fwhm_limit
     from rapid.stores.results.location import check_database_exists
     from rapid.stores.results.store import open_results
@@ -69,7 +70,7 @@ def record(
 
     overrides = {"camera": camera, "redis_url": redis, "data": data, "results_url": results, "raws": raws}
     settings = make_settings(inherit_from_running_system=True, uses_camera=True, **overrides)
-    requirements = settings.requirements or recall_requirements(settings.data)
+    requirements = recall_requirements(settings.data) or settings.requirements
     settings = settings.model_copy(update={"requirements": requirements, "max_fwhm_arcsec": read_fwhm_limit()})
     if settings.results_url:
         check_database_exists(settings.results_url)
@@ -87,7 +88,9 @@ def record(
     else:
         notes = asyncio.run(_record_live(settings, camera_definition, day_obs=day_obs, idle_s=until_idle))
     with closing(open_results(settings.results)) as store:
-        _match_results(notes, store, camera_definition, settings.raws)
+        nights = {exposure_id_to_day_obs(raw.exposure) for raw in notes.raws}
+        _settle(nights, store, camera_definition, settings)
+        _match_results(notes, nights, store, camera_definition, settings.raws)
         recorder = Recorder(camera_definition, store)
         recording = recorder.record(notes, truth=truth or find_truth_folder(settings.raws), title=title or out.stem)
         if no_results:
@@ -121,14 +124,28 @@ def warn_of_missing_inputs(recording: "Recording") -> None:
         print(f"rapid: results may differ, because the recording lacks {one_line(name)}", file=sys.stderr)
 
 
-def _match_results(collected: "CollectedNight", results: "ResultsStore", camera: "Camera", raws: str) -> None:
+def _settle(nights: set[int], results: "ResultsStore", camera: "Camera", settings: "RoleSettings") -> None:
+    """Wait until the verdicts of some nights are final, and renew them here if no gather is running."""
+    from rapid.gather.settling.settler import Settler
+    from rapid.stores.products.store import open_products
+
+    settler = Settler(results, open_products(settings.products), camera, requirements=settings.requirements)
+    with suppress(StoreError):  # The user may have no right to write.
+        for run in {night.run for night in settler.store.list_nights(camera.name) if night.day_obs in nights}:
+            list(settler.settle(nights, run=run))
+    for day_obs in sorted(nights.intersection(results.due_nights(camera.name))):
+        print(f"rapid: the verdicts of {day_obs} are not final, so a replay may give others", file=sys.stderr)
+
+
+def _match_results(
+    collected: "CollectedNight", nights: set[int], results: "ResultsStore", camera: "Camera", raws: str
+) -> None:
     """Correct the collected raws with the results of their nights, and report the raws that are gone."""
-    from rapid.definitions.exposure.ids import exposure_id_to_day_obs
     from rapid.outside.arrival.raw_locator import RawLocator
     from replay.recording.measured_raws import match_measured_raws, order_backlog
 
     summaries = []
-    for day_obs in {exposure_id_to_day_obs(raw.exposure) for raw in collected.raws}:
+    for day_obs in nights:
         summaries += results.summaries(camera.name, day_obs=day_obs, limit=None)
     gone = match_measured_raws(collected, summaries, RawLocator.for_role(camera, results, raws))
     order_backlog(collected, summaries)

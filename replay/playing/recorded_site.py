@@ -3,7 +3,9 @@
 A setting that the user of the replay has made replaces the recorded one, so that a change of it can be tested.
 """
 
+import tempfile
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +20,7 @@ from replay.recording.file_finder import FileFinder
 from replay.recording.input_models import NightInputs
 from replay.recording.learned_rows import write_rows
 from replay.recording.models import Recording
+from replay.recording.settings_of_night import use_night_pipelines
 
 
 def restore_site(inputs: NightInputs, finder: FileFinder, folder: Path) -> dict[str, Any]:
@@ -56,7 +59,10 @@ def register_calib(results: ResultsStore, calib: CalibRecord) -> None:
 
 def check_installation(recording: Recording) -> None:
     """Raise a `ConfigurationError` that names the pipelines and payloads of the recorded results that are not installed."""
-    registry = default_pipeline_registry()
+    with tempfile.TemporaryDirectory() as scratch, use_night_pipelines(replace(recording, events=[]), Path(scratch)):
+        registry = default_pipeline_registry()
+        installed = list_entry_points(PAYLOADS)
+
     missing = []
     for name in sorted({table.pipeline for table in recording.results}):
         pipeline = registry.get(name)
@@ -64,6 +70,6 @@ def check_installation(recording: Recording) -> None:
             missing.append(f"the pipeline {name}")
             continue
         payloads = [step.payload for step in (*pipeline.steps, *pipeline.afterburner) if not pipeline.builds]
-        missing += [f"the payload {payload}" for payload in payloads if payload not in list_entry_points(PAYLOADS)]
+        missing += [f"the payload {payload}" for payload in payloads if payload not in installed]
     if missing:
         raise ConfigurationError("recording", f"install the package that has {' and '.join(dict.fromkeys(missing))}")

@@ -42,7 +42,7 @@ from replay.recording.events import (
 )
 from replay.recording.files import write_recording
 from replay.recording.kept_pixels import pack_pixels_for_recording
-from replay.recording.models import Manifest, PixelKind, Recording
+from replay.recording.models import Manifest, PixelKind, RecordedSummary, Recording
 from replay.recording.outcome import read_outcome
 from replay.recording.regenerate import plan_exposure_from_header
 from replay.simulated.headers import NightHeaders, RawMetadata
@@ -156,7 +156,7 @@ class Recorder:
             self._results, self._camera.name, exposure_ids, last_raw_s=collected.last_raw_s
         )
         events = [
-            *self._make_control_events(begin_s),
+            *self._make_control_events(begin_s, summaries),
             *self._make_exclusion_events(collected, first_s, last_s),
             *self._make_request_events(begin_s, {exposure_id_to_day_obs(exposure) for exposure in exposure_ids}, times),
             *self._make_arrival_events(collected, begin_s),
@@ -252,16 +252,18 @@ class Recorder:
                 quarantined={raw.detector: raw.problem for raw in raws if raw.problem},
             )
 
-    def _make_control_events(self, begin_s: float) -> Iterator[NightEvent]:
+    def _make_control_events(self, begin_s: float, summaries: Iterable[RecordedSummary]) -> Iterator[NightEvent]:
         """Yield the changes of the control state during the night, preceded by one that sets its initial state."""
+        # Raws may be older than the system that processed them.
+        first_version = min((one.control["version"] for one in summaries if "version" in one.control), default=0)
         previous_state: Mapping[str, Any] = {}
         initial_event: ControlEvent | None = None
         for record in ControlLog(self._results.engine).changes(self._camera.name, limit=QUERY_LIMIT)[::-1]:
-            is_before_night = record.changed_ms / 1000 < begin_s
+            is_before_night = record.changed_ms / 1000 < begin_s or record.version <= first_version
             change = make_control_patch({} if is_before_night else previous_state, record.state)
             previous_state = record.state
             event = ControlEvent(
-                at_s=self._to_night_seconds(record.changed_ms, begin_s),
+                at_s=0.0 if is_before_night else self._to_night_seconds(record.changed_ms, begin_s),
                 change=change,
                 by=record.changed_by,
                 door=record.door,
@@ -304,9 +306,12 @@ class Recorder:
         # An exclusion applies by the time in the header, which is long past for old data.
         begins_s = [as_utc(raw.info.begin).timestamp() for raw in collected.raws if raw.info and raw.info.begin]
         earliest_s = min([first_s, *begins_s]) - MAX_TAI_OFFSET_S
+        first_summary_s = min(self._list_summary_times_s(collected.last_raw_s), default=first_s)
         for exclusion in ExclusionStore(self._results.engine).history(self._camera.name):
             is_over = exclusion.valid_to is not None and exclusion.valid_to.timestamp() <= earliest_s
             created_s = exclusion.created_at.timestamp()
+            if created_s < first_summary_s:
+                created_s = first_s
             if exclusion.is_undone or is_over or created_s > last_s:
                 continue
             yield ExclusionEvent(
@@ -318,6 +323,11 @@ class Recorder:
                 valid_from=exclusion.valid_from,
                 valid_to=exclusion.valid_to,
             )
+
+    def _list_summary_times_s(self, exposures: Iterable[int]) -> Iterator[float]:
+        for exposure in exposures:
+            versions = self._results.summary_versions(self._camera.name, exposure)
+            yield from (summary.gathered_at.timestamp() for summary in versions if summary.gathered_at)
 
     def _make_note_events(self, queue_events: Iterable[Event], begin_s: float) -> Iterator[NightEvent]:
         for queue_event in queue_events:

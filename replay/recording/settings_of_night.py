@@ -20,7 +20,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
 from replay.playing import misbehaving_payload
 from replay.playing.faults import PayloadFault, list_faults
-from replay.recording.events import RawsEvent
+from replay.recording.events import FaultEvent, RawsEvent
 from replay.recording.input_models import FOLDER_PLACEHOLDER, NightInputs
 from replay.recording.models import Recording
 
@@ -41,7 +41,7 @@ CHANGED_VARIABLES = (
 def use_night_pipelines(recording: Recording, folder: Path) -> Iterator[None]:
     """Make the night's pipelines available to this process and its child processes, within a `with` block.
 
-    The night's camera must be known already.
+    If the night has faults, its camera must be known already.
 
     Raises
     ------
@@ -114,6 +114,8 @@ def _register_fault_payload(root: Path) -> None:
 
 def _plan_payload_faults(recording: Recording) -> list[misbehaving_payload.PlannedFault]:
     """Return the faults of payloads, each with the exposures that it concerns."""
+    if not any(isinstance(event, FaultEvent) for event in recording.events):
+        return []
     arrivals = [event for event in recording.events if isinstance(event, RawsEvent)]
     planned = []
     for index, (from_s, fault) in enumerate(list_faults(recording)):

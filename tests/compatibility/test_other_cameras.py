@@ -2,16 +2,18 @@
 
 import json
 import shutil
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
 from payloads.focus.joint import fit_sites
 from payloads.focus.stamps import from_fits
+from rapid.stores.results.store import open_results
 from tests.compatibility.archives import unpack
-from tests.compatibility.installation import SMALL_CAMERA, Installation, open_installation
+from tests.compatibility.installation import MOSAIC_CAMERA, SMALL_CAMERA, Installation, open_installation
 from tests.compatibility.offers import COMMITS
-from tests.compatibility.read_folder import DAY_OBS, OTHER_NIGHTS, find_lost, read_other_nights, run_command
+from tests.compatibility.read_folder import DAY_OBS, find_lost, read_other_nights, run_command
 from tests.support.fork_server import ForkedProcess
 
 INTERRUPTED_NIGHT = "20261122"
@@ -45,15 +47,40 @@ def select_measurements(night: dict) -> dict:
     }
 
 
-@pytest.mark.parametrize("name", OTHER_NIGHTS)
-def test_routes_and_reports_show_the_measurements_and_grades_that_they_showed(name, tmp_path):
+def read_then_and_now(name: str, folder: Path) -> tuple[dict, dict]:
     source = unpack("780951ec") / name
-    shown = read_other_nights(source, tmp_path / name, ForkedProcess)
-    for day_obs, then in json.loads((source / "answers.json").read_text()).items():
-        now = shown[day_obs]
-        assert list(find_lost(select_measurements(then), select_measurements(now), day_obs)) == []
-        if name == "small" and day_obs != INTERRUPTED_NIGHT:
-            assert [row["grade"] for row in now["csv"]] == [row["grade"] for row in then["csv"]]
+    return json.loads((source / "answers.json").read_text()), read_other_nights(source, folder / name, ForkedProcess)
+
+
+def list_changes(then: dict, now: dict) -> list[str]:
+    return list(find_lost(select_measurements(then), select_measurements(now), ""))
+
+
+def list_grades(night: dict) -> list[str]:
+    return [row["grade"] for row in night["csv"]]
+
+
+def test_a_season_keeps_its_measurements_and_grades_and_its_interrupted_night_is_completed(tmp_path):
+    then, now = read_then_and_now("small", tmp_path)
+    for night in then.keys() - {INTERRUPTED_NIGHT}:
+        assert list_changes(then[night], now[night]) == []
+        assert list_grades(now[night]) == list_grades(then[night])
+
+    changes = list_changes(then[INTERRUPTED_NIGHT], now[INTERRUPTED_NIGHT])
+    assert [change for change in changes if "transparency" not in change] == []
+    assert list_grades(then[INTERRUPTED_NIGHT]) == ["good"] * 9
+    assert list_grades(now[INTERRUPTED_NIGHT]) == ["good"] * 6 + ["bad"] * 3
+
+
+def test_a_part_of_a_mosaic_keeps_its_measurements_and_shows_the_sky_that_was_measured(tmp_path):
+    then, now = (nights[str(DAY_OBS)] for nights in read_then_and_now("mosaic", tmp_path))
+    # Version 0.4.0 scaled the sky by the gains of CCDs that were not read out.
+    assert [change for change in list_changes(then, now) if " sky_" not in change] == []
+
+    with closing(open_results(shutil.copy(unpack("780951ec") / "mosaic/data/results.sqlite", tmp_path))) as results:
+        measured = {one.exposure: one.metrics["sky_level_e_median"] for one in results.summaries(MOSAIC_CAMERA)}
+    assert select_measurements(now)["report"]["sky_level_e_median"] == pytest.approx(measured)
+    assert {int(row["exposure_id"]): float(row["sky_level_e_median"]) for row in now["csv"]} == pytest.approx(measured)
 
 
 def test_a_night_without_a_pixel_scale_keeps_its_sizes_in_pixels_and_the_observers_grades(folder, tmp_path):
