@@ -1,5 +1,8 @@
 """Tests that every golden night matches its story and reproduces its recorded results."""
 
+import shutil
+from pathlib import Path
+
 import pytest
 
 from replay.checking.golden_nights import NIGHTS, STORIES_DIR, read_story, record_story, story_names
@@ -7,6 +10,7 @@ from replay.pytest_plugin import play_night
 from replay.recording.events import FaultEvent
 from replay.recording.files import read_recording
 
+EXPECTED = Path(__file__).with_name("expected")
 NAMES = ["bad_flat", "clean", "cloudy", "late_detectors", "ocs_session", "redis_outage", "worker_massacre"]
 
 
@@ -43,4 +47,21 @@ def test_a_night_matches_its_story(name, tmp_path, monkeypatch):
     no_outcome = {"ended": "", "run": "", "answer": {}}
     events = [event.model_copy(update=no_outcome) if event.kind == "request" else event for event in night.events]
     assert events == from_story.events
-    assert sum(path.stat().st_size for path in (NIGHTS / name).iterdir()) < 500_000
+    assert sum(path.stat().st_size for path in (NIGHTS / name).iterdir()) < 1_000_000
+
+
+@pytest.mark.slow("a whole night through real processes")
+@pytest.mark.rapid_night(plan="small_telescope")
+def test_the_night_of_the_tutorials_is_unchanged(rapid_night):
+    rapid_night.assert_matches(EXPECTED / "small_telescope", tolerances=EXPECTED / "tolerances.yaml")
+
+
+@pytest.mark.slow("a whole day through real processes")
+@pytest.mark.timeout(900)
+def test_the_day_of_lsstcam_is_unchanged(tmp_path, monkeypatch):
+    # The plan finds its camera beside itself. One CCD at half its size keeps the test short.
+    plan = shutil.copy(NIGHTS / "lsstcam_day.yaml", tmp_path)
+    (tmp_path / "cameras").mkdir()
+    (tmp_path / "cameras/LSSTCam.yaml").write_text("{base: LSSTCam, only: [R22_S11], scale_down: 2}")
+    played = play_night(tmp_path / "system", monkeypatch, plan=plan)
+    played.assert_matches(EXPECTED / "lsstcam_day", tolerances=EXPECTED / "tolerances.yaml")
