@@ -9,6 +9,15 @@ from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.camera.readout import Optics
 from rapid.definitions.exposure.models import ImageType
 
+MAX_COMPENSATION_MM = 0.01
+"""Largest move between two exposures by which a hexapod only follows the elevation of its field."""
+
+
+def _only_follows_elevation(own: ExposureSetup, previous: ExposureSetup) -> bool:
+    """Return whether a move leaves the focus as it is. Worsening seeing would otherwise look like a sweep."""
+    move_mm = abs((own.focus_position_mm or 0.0) - (previous.focus_position_mm or 0.0))
+    return own.has_hexapod and not own.is_defocused and move_mm < MAX_COMPENSATION_MM
+
 
 def read_focuser_unit(setup: ExposureSetup) -> FocuserUnit:
     """Return the unit of an exposure's focuser."""
@@ -38,12 +47,13 @@ def read_focus_points(records: Sequence[Features], setup: ExposureSetup | None =
         if Optics.from_mode_name(own.readout_mode) != optics:  # another telescope has another focuser
             continue
         field += previous is not None and not own.has_same_pointing(previous)
+        is_compensation = previous is not None and _only_follows_elevation(own, previous)
         previous, psf = own, None if has_trails(record) or has_doubles(record) else record.psf
         _, unit_mm = own.focuser_unit or (setup or records[-1].setup).focuser_unit or ("mm", 1.0)
         points.append(
             FocusPoint(
                 exposure_id=record.exposure_id,
-                position=round(own.focus_position_mm / unit_mm, 6),
+                position=points[-1].position if is_compensation else round(own.focus_position_mm / unit_mm, 6),
                 fwhm=psf.fwhm_arcsec.value if psf else None,
                 round_fwhm=psf.budget.undiagnosed_fwhm if psf and psf.budget and psf.budget.motion else None,
                 ring_diameter=record.sources.ring_diameter_arcsec if record.sources and has_rings(record) else None,
