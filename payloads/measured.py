@@ -9,6 +9,9 @@ from rapid.definitions.exposure.stored_metadata import StoredMetadata
 Metric = float | int | str | bool | None
 """A number, text or boolean in a result; None if it could not be measured."""
 
+FAILURE_PREFIX = "failed: "
+"""Start of a metric ``STEP_note`` which says that a step has failed, although the rest of its job has not."""
+
 
 def as_finite_float(value: object) -> float | None:
     """Return a measured value as a float, or None for a boolean, a string, NaN and infinity."""

@@ -33,6 +33,7 @@ from payloads.astrometry.matching import (
 from payloads.astrometry.mirrored_tables import PLACED_BY_WCS_COLUMN
 from payloads.astrometry.plate_solving import PlateSolver, StarsAround, can_be_plate_solved
 from payloads.astrometry.sky_angle import solve_sky_angle
+from payloads.measured import FAILURE_PREFIX
 from payloads.plugin import Frame, Metric
 from payloads.quality.bands import find_wavelength_nm, photometric_band
 from payloads.quality.brightest import list_brightest_stars
@@ -242,6 +243,8 @@ class StarCalibrator:
         """Return the match, and the catalogue's band for the zero point if it has one; add notes and counts to metrics."""
         camera, detector = frame.camera, frame.detector
         catalogue, metrics["calibration_note"] = self._open_catalogue(frame)
+        if metrics["calibration_note"]:
+            metrics["catalogue_note"] = f"{FAILURE_PREFIX}{metrics['calibration_note']}"
         band = _choose_band(catalogue.metadata, frame) if catalogue else None
         n_stars_per_query: list[int] = []
         stars_around: StarsAround | None = None
@@ -271,6 +274,7 @@ class StarCalibrator:
                 metrics |= {} if solution is None else make_plate_solver_metrics(solution, pointing)
         except StoreError as error:
             metrics["calibration_note"] = error.message  # names the bad tile; the PSF is useful without a zero point
+            metrics["catalogue_note"] = f"{FAILURE_PREFIX}{error.message}"
             return None, None
         if catalogue is not None:
             name = catalogue.metadata.name

@@ -3,6 +3,7 @@
 Without a grade there is no alert on cloud or focus, so silence would pass for a good night.
 """
 
+from payloads.measured import FAILURE_PREFIX
 from payloads.verdict.verdict import SPECTRUM_REASON, Judgement, UnmeasuredCode
 from rapid.stores.results.models import DetectorState, ExposureSummary
 
@@ -13,8 +14,8 @@ OVERRIDES = (
     "To have stars measured in any case, set `mode: photo` for the payload `quality`. If these exposures need no grade, give "
     "them the purpose `test` under `purposes` in the camera's definition."
 )
-FAILURE_PREFIX = "failed: "
-"""Start of the note that the gather leaves for a step that has raised an exception."""
+CATALOGUE_REMEDY = "Correct `reference_catalogue` of the payload `quality`."
+STEP_REMEDY = "The log of the gather has the details."
 
 
 def find_blind_spots(summary: ExposureSummary) -> dict[str, str]:
@@ -23,7 +24,8 @@ def find_blind_spots(summary: ExposureSummary) -> dict[str, str]:
     for name, note in summary.metrics.items():
         if name.endswith("_note") and str(note).startswith(FAILURE_PREFIX):
             step = name.removesuffix("_note")
-            spots[f"{summary.pipeline} {step}"] = f"The step {step} {note}. Correct or uninstall its package."
+            remedy = CATALOGUE_REMEDY if step == "catalogue" else STEP_REMEDY
+            spots[f"{summary.pipeline} {step}"] = f"The step {step} {note}. {remedy}"
 
     verdict = summary.verdict
     if verdict is None or (verdict.is_provisional and not summary.n_finished):

@@ -13,6 +13,7 @@ import rapid
 from payloads.array_pool import ArrayPool
 from payloads.focal_plane.field import field_metrics
 from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
+from payloads.measured import FAILURE_PREFIX
 from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points, load_entry
 from rapid.board.dispatch.models import GatherJob
 from rapid.definitions.camera.readout_modes import camera_in_mode
@@ -148,7 +149,7 @@ class SummaryMaker:
             if isinstance(error, RapidError) and error.retry is Retry.LATER:
                 raise
             log.exception("summary step failed", step=name, exposure_id=summary.exposure)
-            summary.metrics[f"{name}_note"] = f"failed: {error}"
+            summary.metrics[f"{name}_note"] = f"{FAILURE_PREFIX}{error}"
         if (elapsed_s := time.perf_counter() - start) > 0.01:
             summary.timings[f"{name}_s"] = elapsed_s
 

@@ -7,6 +7,7 @@ run lists, belongs in `FIRST`. The unit tests, which only compute, are spread be
 import pytest
 
 FIRST = (
+    "tests/system/rapid/test_lsstcam_day.py",
     "tests/system/payloads",
     "tests/system/test_benchmarks.py",
     "tests/system/docs",

@@ -12,7 +12,7 @@ from typing import Any
 
 from rapid.definitions.camera.purposes import Labels, Purpose, PurposeRule, match_purpose
 
-_STEP_SUFFIX = re.compile(r"#\d+$")
+_STEP_SUFFIX = re.compile(r"(#\d+)+$")
 """What Rubin's scripts append to their group for each flat, pair or iteration."""
 
 

@@ -6,6 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from payloads.verdict.verdict import Verdict
+from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import main_pipeline
 from rapid.display.models import LiveDetectorStatus
@@ -36,6 +37,11 @@ class LiveBatch:
     def is_settled(self) -> bool:
         """Whether every expected detector has reached a final state."""
         return all(detector_status.state in SETTLED for detector_status in self.detector_statuses.values())
+
+    @property
+    def is_sky(self) -> bool:
+        """Whether the exposure is of the sky. Its header decides until there is a summary."""
+        return is_on_sky(self.image_type, self.info) if self.summary is None else self.summary.is_sky
 
     @property
     def is_calib_build(self) -> bool:

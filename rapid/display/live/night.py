@@ -15,7 +15,6 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, chronological_key, exposure_id_to_day_obs
-from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.times import as_utc, last_night
 from rapid.display.headline import AvailableRoles, Headline, make_empty_headline
 from rapid.display.live.exposure_state import NO_PIPELINE, LiveExposure
@@ -325,7 +324,7 @@ class LiveNight:
             earlier = (self.exposures[exposure_id] for exposure_id in reversed(self.newest_first()[1:]))
             batches = ((exposure.main_batch, exposure.first_seen) for exposure in earlier)
             beats = [
-                make_beat(batch.info, arrived_at=first_seen, is_sky=is_on_sky(batch.image_type, batch.info))
+                make_beat(batch.info, arrived_at=first_seen, is_sky=batch.is_sky)
                 for batch, first_seen in batches
                 if first_seen is not None and batch.info
             ]

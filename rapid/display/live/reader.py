@@ -15,7 +15,6 @@ from rapid.base.http.fair_queue import is_anonymous_request
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.models import is_on_sky
 from rapid.display.headline import AvailableRoles, Headline
 from rapid.display.live.backend_health import REDIS_BACKEND, RESULTS_BACKEND, BackendMonitor
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
@@ -112,7 +111,7 @@ class EventReader:
             self.camera,
             arrived_at=live_exposure.first_seen,
             info=live_exposure.main_batch.info,
-            is_sky=is_on_sky(live_exposure.main_batch.image_type, live_exposure.main_batch.info),
+            is_sky=live_exposure.main_batch.is_sky,
             earlier=self.night.earlier_beats,
             visits=self.announced_visits,
         )

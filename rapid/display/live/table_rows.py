@@ -12,7 +12,7 @@ from payloads.verdict.models import CauseKind
 from rapid.board.dispatch.replies import QUEUED_REASON
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
-from rapid.definitions.exposure.models import ImageType, is_on_sky
+from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.names import name_exposure, short_name_exposure
 from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -113,7 +113,7 @@ def make_row(
         short_name=short_name_exposure(live_exposure.exposure_id, header_values),
         place=time_order,
         image_type=main_batch.image_type,
-        is_sky=is_on_sky(main_batch.image_type, header_values),
+        is_sky=main_batch.is_sky,
         is_single_file=metadata.single_file_name is not None,
         begin=header_values.get("begin"),
         end=header_values.get("end"),

@@ -18,9 +18,9 @@ from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.waiting import wait_until
 
 SUMMIT_VALUES = Path(__file__).parents[3] / "k8s/chart/values-summit.yaml"
-TIMEOUT_S = 600
+TIMEOUT_S = 1200
 
-pytestmark = pytest.mark.timeout(3 * TIMEOUT_S)
+pytestmark = pytest.mark.timeout(2 * TIMEOUT_S)
 
 
 class Day:

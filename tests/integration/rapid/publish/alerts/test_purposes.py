@@ -2,6 +2,7 @@
 
 import pytest
 
+from payloads.focal_plane.statistics import focal_plane_metrics
 from payloads.verdict.header_claims import judge_experiment
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.stores.results.models import DetectorState, DetectorStatus
@@ -64,6 +65,14 @@ def test_a_step_that_always_fails_is_named(site):
         site.expose(GOOD, metrics={"add_ghosts_note": "failed: division by zero"})
     [alert] = site.list_alerts()
     assert "The step add_ghosts failed: division by zero" in alert.problem.text
+
+
+def test_a_catalogue_that_no_ccd_can_read_is_named_with_its_setting(site):
+    metrics = focal_plane_metrics({detector: {"catalogue_note": "failed: no such folder"} for detector in (93, 94)})
+    for _ in range(3):
+        site.expose(GOOD, metrics=metrics)
+    [alert] = site.list_alerts()
+    assert "no such folder. Correct `reference_catalogue`" in alert.problem.text
 
 
 def test_a_pipeline_that_always_fails_beside_the_quick_look_is_named(site):
