@@ -1,4 +1,4 @@
-"""Ratios between the measures of a Gaussian's width."""
+"""Ratios between the measures of a Gaussian's width, and the width that separates stars from cosmic rays."""
 
 import math
 
@@ -7,3 +7,6 @@ MAD_TO_SIGMA = 1.4826
 
 SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
 """Ratio of the full width at half maximum to the standard deviation: 2.3548."""
+
+MAX_HIT_FWHM_PX = 1.8
+"""Maximum FWHM of a cosmic ray along its shorter axis. Its charge diffuses by less than a pixel."""

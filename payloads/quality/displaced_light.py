@@ -31,6 +31,8 @@ MIN_CONFIRMED_FRACTION = 0.05
 """Displaced fraction above which it is confirmed that it comes neither from one streak or bad column nor from crowding."""
 MAX_CHANCE_RATIO = 0.4
 """Maximum displaced fraction that crowding may give, relative to the measured one."""
+MIN_SIGNIFICANCE = 2.0
+"""Minimum displaced fraction in units of its error."""
 
 
 class DisplacedLight(NamedTuple):
@@ -154,6 +156,16 @@ def _keep_one_per_line(stars: StarCutouts, angle_rad: float) -> list[int]:
     return kept
 
 
+def _estimate_error(stars: StarCutouts) -> float:
+    """Return the jackknife error of the displaced fraction. It is large if that rests on the neighbours of a few stars."""
+    fractions = []
+    for index in range(len(stars.positions)):
+        near = stars.near[:index] + stars.near[index + 1 :]
+        far = stars.far[:index] + stars.far[index + 1 :]
+        fractions.append(_measure(stars, near, far).fraction)
+    return float(np.std(fractions)) * math.sqrt(len(fractions) - 1)
+
+
 def measure_displaced_light(stars: StarCutouts) -> DisplacedLight | None:
     """Return the displaced light that stars have in common; None if a streak or crowding may explain it."""
     light = _measure(stars, stars.near, stars.far)
@@ -168,4 +180,6 @@ def measure_displaced_light(stars: StarCutouts) -> DisplacedLight | None:
     chance = _measure(
         stars, *([np.rot90(cells, index % 2) for index, cells in enumerate(cutouts)] for cutouts in scales)
     )
-    return light if chance.fraction < max(MAX_CHANCE_RATIO * light.fraction, MIN_CONFIRMED_FRACTION) else None
+    if chance.fraction >= max(MAX_CHANCE_RATIO * light.fraction, MIN_CONFIRMED_FRACTION):
+        return None
+    return light if light.fraction >= MIN_SIGNIFICANCE * _estimate_error(stars) else None

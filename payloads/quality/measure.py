@@ -6,7 +6,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA, SIGMA_TO_FWHM
-from payloads.mask import CR
 from payloads.quality.fragments import merge_fragments
 from payloads.quality.morphology import Morphology
 from payloads.quality.photometry import Fluxes, measure_fluxes
@@ -19,7 +18,8 @@ from payloads.quality.sky import (
     sky_level_at,
 )
 from payloads.quality.source_search import search_sources
-from payloads.quality.spikes import repair_spikes
+from payloads.quality.spikes import is_narrow, repair_warm_pixels
+from payloads.quality.star_evidence import MIN_LOCUS_STARS, StarEvidence
 from payloads.quality.star_search import MIN_SIGMA_PX, StarSearch
 from payloads.quality.stars import UNDERSAMPLED_PX, Stars, measure_moments
 from payloads.quantiles import median
@@ -27,6 +27,13 @@ from payloads.small_blocks import SmallBlocks
 
 MAX_ELONGATION = 1.45
 """Ratio of the stars' longer axis to their mean width above which the flux aperture grows with that axis."""
+MAX_UNLIKE_SOURCES = 50
+"""Number of wide sources, such as fragments of trails or of a large target, among which one or two stars are chance."""
+WARM_THRESHOLD_RATIO = 0.5
+"""Factor on the detection threshold once warm pixels are repaired. It is the smoothed noise times seven by default."""
+
+NO_SOURCES = "no sources detected"
+ONLY_HITS = "the only sources are hot pixels or cosmic rays"
 
 
 @dataclass(frozen=True)
@@ -96,11 +103,32 @@ def _count_star_like(sources: Sources, stars: Stars) -> int:
     )
 
 
+def _search_under_warm_pixels(search: StarSearch, settings: QualitySettings) -> tuple[StarSearch, Morphology]:
+    """Detect the sources again without warm pixels, which displace faint stars and pass for their neighbours."""
+    sky = search.sky
+    image = repair_warm_pixels(search.image, level=sky.level or 0.0, noise=sky.noise or 0.0)
+    threshold_sigma = WARM_THRESHOLD_RATIO * settings.detection_sigma
+    found = search_sources(image, search.mask, factor=sky.bin_factor, threshold_sigma=threshold_sigma)
+    sources = merge_fragments(found.sources, found.morphology, block_px=sky.bin_factor)
+    return replace(search, image=found.image, sky=found.sky, sources=sources), found.morphology
+
+
+def _explain_missing_psf(stars: Stars, evidence: StarEvidence) -> str:
+    """Return why the stars give no PSF; nothing if they give one."""
+    n_stars = np.count_nonzero(stars.is_psf)
+    if n_stars == 0:
+        return "too few stars (0)" if evidence.has_light_from_sky() else ONLY_HITS
+    if n_stars < MIN_LOCUS_STARS and np.count_nonzero(~is_narrow(evidence.sources, evidence.sky)) > MAX_UNLIKE_SOURCES:
+        return "almost none of the sources looks like a star"
+    return ""
+
+
 def measure_quality(
     image: NDArray[np.float32],
     mask: NDArray[np.int32] | None,
     *,
     pixel_scale_arcsec: float,
+    has_pixel_scale: bool = True,
     gain: float = 1.0,
     settings: QualitySettings | None = None,
     workspace: SkyWorkspace | None = None,
@@ -116,8 +144,8 @@ def measure_quality(
         copied.
     mask : ndarray of the same shape, int32, or None
         Planes of `payloads.mask`.
-    pixel_scale_arcsec
-        Side of a pixel on the sky.
+    pixel_scale_arcsec, has_pixel_scale
+        Side of a pixel on the sky, and whether it is known rather than assumed.
     gain
         Electron per unit of the image.
     blocks
@@ -151,7 +179,7 @@ def measure_quality(
         note = "no usable pixels: saturated" if is_saturated else "no usable pixels"
         return QualityResult(sky, sources, no_stars, no_flux, None, 0.0, 0, note)
     if len(sources) == 0:
-        return QualityResult(sky, sources, no_stars, no_flux, None, 0.0, 0, "no sources detected", morphology)
+        return QualityResult(sky, sources, no_stars, no_flux, None, 0.0, 0, NO_SOURCES, morphology)
     sources = merge_fragments(sources, morphology, block_px=sky.bin_factor)
     noise = sky.noise or 0.0
     search = StarSearch(
@@ -164,18 +192,21 @@ def measure_quality(
         snr_steps=settings.snr_steps,
         min_psf_stars=settings.min_psf_stars,
         n_max_stars=settings.n_max_stars,
+        evidence=StarEvidence(image, sky, sources, gain, pixel_scale_arcsec if has_pixel_scale else None),
         min_sigma_px=UNDERSAMPLED_PX if has_many_spikes else 0.0,
         min_minor_px=max(MIN_SIGMA_PX, morphology.cosmic_ray_px),
     )
     stars, stamp_half_px = search.run(morphology)
     # Strips need no repair: if they have too few stars, the payload measures the full image instead.
     if np.count_nonzero(stars.is_psf) < settings.min_psf_stars and strip_height is None:
-        clean_image = repair_spikes(image, mask, level=sky.level, noise=noise)
-        clean_mask = None if mask is None else mask & ~np.int32(CR)
-        clean_stars, clean_stamp_half_px = replace(search, image=clean_image, mask=clean_mask).run(morphology)
-        if np.count_nonzero(clean_stars.is_psf) > np.count_nonzero(stars.is_psf):
-            stars, stamp_half_px, mask = clean_stars, clean_stamp_half_px, clean_mask
-            image = clean_image
+        clean_search, clean_morphology = search.repaired(), morphology
+        if has_many_spikes:
+            clean_search, clean_morphology = _search_under_warm_pixels(clean_search, settings)
+        clean_stars, clean_stamp_half_px = clean_search.run(clean_morphology)
+        n_gained = np.count_nonzero(clean_stars.is_psf) - np.count_nonzero(stars.is_psf)
+        if n_gained > 0 or (n_gained == 0 and has_many_spikes):
+            stars, stamp_half_px = clean_stars, clean_stamp_half_px
+            image, mask = clean_search.image, clean_search.mask
     is_undersampled = 0.0 < morphology.minor_px < UNDERSAMPLED_PX and not has_many_spikes
     if is_undersampled and np.count_nonzero(stars.is_psf) < settings.min_psf_stars:
         smooth_stars, smooth_stamp_half_px = search.smoothed().run(morphology)
@@ -188,8 +219,9 @@ def measure_quality(
         elongation = median(psf_stars.major_px / psf_stars.sigma_px)
         radius_px = min(aperture_px * max(1.0, elongation / MAX_ELONGATION), radius_px)
     fluxes = measure_fluxes(image, stars, radius_px=radius_px, pixel_noise=noise, gain=gain)
-    if not len(psf_stars):
-        return QualityResult(sky, sources, stars, fluxes, None, radius_px, 0, "too few stars (0)", morphology)
+    if note := _explain_missing_psf(stars, search.evidence):
+        stars = replace(stars, is_psf=np.zeros_like(stars.is_psf))
+        return QualityResult(sky, sources, stars, fluxes, None, radius_px, 0, note, morphology)
     profile = measure_profile(image, mask, psf_stars, half_size_px=stamp_half_px)
     n_star_like = _count_star_like(sources, stars)
     repaired_image = None if image is original_image else image

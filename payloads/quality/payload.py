@@ -15,9 +15,9 @@ from payloads.gaussian import MAD_TO_SIGMA, SIGMA_TO_FWHM
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.areas import MeasuredImage, measure_areas
 from payloads.quality.bands import find_band, standardise_fwhm
+from payloads.quality.blank import is_blank
 from payloads.quality.calibrate import CALIBRATION_METRICS, StarCalibrator
 from payloads.quality.cutouts import draw_cutouts
-from payloads.quality.false_stars import drop_false_stars, is_blank
 from payloads.quality.margins import mask_margin
 from payloads.quality.measure import QualityResult, QualitySettings, measure_quality
 from payloads.quality.mode import MeasurementMode, choose_mode, may_show_donuts
@@ -28,7 +28,7 @@ from payloads.quality.spectra import looks_like_spectrum
 from payloads.quality.streaks import Streaks, find_streaks
 from payloads.quality.strips import full_frame_reason
 from payloads.quality.telescope_motion import measure_displaced_flux, measure_telescope_motion
-from payloads.quality.trails import find_trails_among_streaks
+from payloads.quality.trails import find_long_trails
 from payloads.quality.zero_point import PACKAGED_VALUES_PATH, load_reference_values
 from payloads.raw.seams import measure_seams
 from rapid.definitions.camera.models import DetectorPurpose
@@ -229,6 +229,7 @@ class ImageQuality:
             image,
             frame.mask,
             pixel_scale_arcsec=scale_arcsec,
+            has_pixel_scale=frame.camera.has_pixel_scale,
             gain=gain,
             settings=replace(self._settings, bin_factor=bin_factor),
             workspace=self._choose_workspace(frame),
@@ -240,7 +241,6 @@ class ImageQuality:
         if not (has_stars or self.config.mode) and len(frame.camera.detectors) == 1 and looks_like_spectrum(image):
             return None
         appearance, streaks = _measure_appearance(quality, frame, scale_arcsec)
-        quality = drop_false_stars(quality, is_image_blank=bool(appearance["is_blank"]))
         sky = quality.sky
         image = image if quality.repaired_image is None else quality.repaired_image
         metrics: dict[str, Metric] = dict.fromkeys(PSF_METRICS)
@@ -305,7 +305,7 @@ def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: floa
     overview = make_overview(sky, mask)
     # Joined strips break a line into pieces. `payloads.quality.strips` finds such a piece, and asks for all rows.
     streaks = Streaks() if frame.strips else find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
-    if long_trails := find_trails_among_streaks(streaks.lines, quality.stars):
+    if long_trails := find_long_trails(streaks.lines, quality.stars, overview, frame.assembled("quality")):
         morphology, streaks = replace(morphology, trails=long_trails), Streaks()
     metrics = morphology.to_metrics(scale_arcsec)
     metrics |= measure_displaced_flux(quality, frame.assembled("quality"), mask, scale_arcsec=scale_arcsec)

@@ -25,6 +25,8 @@ MAX_AXIS_RATIO = 1.45
 """Maximum axis ratio of the outline. A double star with a dip between its images has more than 1.6."""
 MIN_RIM_FRACTION, MAX_HOLE_LEVEL = 0.35, 0.6
 """Minimum fraction of the directions in which the rim is brighter than the core, and maximum core relative to the peak."""
+CLOSED_RIM_FRACTION = 0.85
+"""That fraction for the oval donuts of astigmatic optics. The dip of a double star or a trail is open on two sides."""
 MIN_FLATNESS, MAX_STAR_FLATNESS = 0.62, 0.55
 """Limits of `RadialProfile.flatness` for a flat top and for an ordinary star."""
 MIN_SHARPNESS, MAX_CONCENTRATION = 0.785, 1.73
@@ -78,7 +80,9 @@ class RadialProfile:
         is_donut = is_flat and self.rim_fraction >= MIN_RIM_FRACTION and self.core_level < MAX_HOLE_LEVEL
         is_sharp = self.sharpness >= MIN_SHARPNESS and self.concentration <= MAX_CONCENTRATION
         is_disc = is_sharp and self.diameter_px >= MIN_DISC_PX and self.peak_sigma >= MIN_DISC_SIGMA
-        return self.axis_ratio <= MAX_AXIS_RATIO and self.diameter_px >= MIN_DONUT_PX and (is_donut or is_disc)
+        is_round_ring = self.axis_ratio <= MAX_AXIS_RATIO and (is_donut or is_disc)
+        is_hollow_oval = self.axis_ratio > MAX_AXIS_RATIO and self.rim_fraction >= CLOSED_RIM_FRACTION
+        return self.diameter_px >= MIN_DONUT_PX and (is_round_ring or is_hollow_oval)
 
     @property
     def is_peaked(self) -> bool:

@@ -48,7 +48,9 @@ def _has_spectral_lines(cells: NDArray[np.float32]) -> bool:
     is_line = profiles[0] * np.sign(profiles[0, np.argmax(profile)]) > 0.2 * profile.max()
     n_lines = np.count_nonzero(is_line[1:] & ~is_line[:-1])
     faint, bright = np.percentile(lit, (10, 90))
-    return bool(bright > MIN_UNEVENNESS * faint or n_lines > MAX_TRAILS)
+    # The lines of an arc end with the slit. Even lines that cross the whole detector are stars that have drifted through.
+    is_arc = n_lines > MAX_TRAILS and len(lit) < N_BANDS - 2
+    return bool(bright > MIN_UNEVENNESS * faint or is_arc)
 
 
 def looks_like_spectrum(image: NDArray[np.float32]) -> bool:

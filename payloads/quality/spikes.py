@@ -21,6 +21,8 @@ NOISE_ALLOWANCE = 2.8
 """Allowance for the noise of that sum, in units of a pixel's noise: two standard deviations."""
 MAX_WIDTH_BLOCKS = 1.1
 """Maximum detected width of a spike along its shorter axis [binned pixels]. Smoothing alone gives 0.7."""
+MAX_PEAK_EXCESS = 1.5
+"""Maximum excess of a star's peak over the median of its 3 x 3 pixels, relative to that median, from a FWHM of 1.8 px."""
 EDGE_PX = 2.0
 """Minimum distance of a source from the edge of the image."""
 NEIGHBOURS = np.array([[0, 1, 0], [1, 0, 1], [0, 1, 0]], dtype=np.uint8)
@@ -91,6 +93,13 @@ def remove_spikes(
     keep = np.minimum.reduce((sources.x, sources.y, width - 1 - sources.x, height - 1 - sources.y)) > EDGE_PX
     keep[narrow_indices[is_spike]] = False
     return sources.select(keep)
+
+
+def repair_warm_pixels(image: NDArray[np.float32], *, level: float, noise: float) -> NDArray[np.float32]:
+    """Return a copy of an image without any pixel that is sharper than a well-sampled star, also on top of one."""
+    smooth = cv2.medianBlur(image, 3)
+    allowed_excess = MAX_PEAK_EXCESS * np.maximum(smooth - np.float32(level), 0.0) + NOISE_ALLOWANCE * noise
+    return np.where(image - smooth > allowed_excess, smooth, image).astype(np.float32, copy=False)
 
 
 def repair_spikes(

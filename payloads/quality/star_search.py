@@ -8,17 +8,16 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.mask import SAT, SUSPECT
+from payloads.mask import CR, SAT, SUSPECT
 from payloads.quality.bright_pixels import SMOOTHING_FILTER, SMOOTHING_VARIANCE
-from payloads.quality.footprints import MIN_CONTRAST
 from payloads.quality.morphology import Morphology
 from payloads.quality.sky import SkyBackground, Sources, sky_level_at
+from payloads.quality.spikes import repair_spikes
+from payloads.quality.star_evidence import StarEvidence
 from payloads.quality.stars import (
     MAX_WING_FRACTION,
     Stars,
     choose_candidates,
-    estimate_snr,
-    mark_star_locus,
     measure_moments,
 )
 from payloads.quantiles import median
@@ -33,10 +32,6 @@ MAX_ROUNDS = 3
 """Maximum number of stamp sizes that are tried."""
 MIN_SIGMA_PX = 0.3
 """Minimum width of a star along its shorter axis. The size of a pixel alone gives 0.29."""
-MIN_LOCUS_STARS = 3
-"""Number of sources whose common shape shows that they are stars. Fewer must each look like a star."""
-SINGLE_STAR_MIN_SIGMA_PX, SINGLE_STAR_MAX_AXIS_RATIO, SINGLE_STAR_MIN_SNR = 0.6, 2.5, 15.0
-"""Minimum width, maximum axis ratio and minimum signal-to-noise ratio of a source that is judged on its own."""
 
 
 def _deconvolve_width(width_px: float, factor: int) -> float:
@@ -55,6 +50,8 @@ class StarSearch:
         Height and width of the image or, if it is joined from strips of the detector's rows, of one strip.
     snr_steps
         Minimum signal-to-noise ratios. The next is tried if fewer than ``min_psf_stars`` are found.
+    evidence
+        The test for stars. It keeps the original pixels, because repairs and smoothing make hits look like stars.
     min_sigma_px, min_minor_px
         Minimum size of a star, and its minimum width along the shorter axis.
     added_variance
@@ -70,6 +67,7 @@ class StarSearch:
     snr_steps: tuple[float, ...]
     min_psf_stars: int
     n_max_stars: int
+    evidence: StarEvidence
     min_sigma_px: float = MIN_SIGMA_PX
     min_minor_px: float = MIN_SIGMA_PX
     added_variance: float = 0.0
@@ -107,6 +105,12 @@ class StarSearch:
                 break
             stars, half_size_px = resized_stars, required_half_size_px
         return stars, half_size_px
+
+    def repaired(self) -> "StarSearch":
+        """Return the search of a copy without hot pixels and cosmic rays, so that the stars under them can be used."""
+        image = repair_spikes(self.image, self.mask, level=self.sky.level or 0.0, noise=self.sky.noise or 0.0)
+        mask = None if self.mask is None else self.mask & ~np.int32(CR)
+        return replace(self, image=image, mask=mask)
 
     def smoothed(self) -> "StarSearch":
         """Return the search of a smoothed copy. Adaptive moments collapse on stars that are about one pixel wide."""
@@ -175,17 +179,6 @@ class StarSearch:
         return measure(stars.x, stars.y, level=stars.background - wing_fraction * stars.peak)
 
     def _mark_psf_stars(self, stars: Stars) -> Stars:
-        noise, sigma, major_px = self.sky.noise or 0.0, stars.sigma_px, stars.major_px
-        is_candidate = (sigma**2 / major_px >= self.min_minor_px) & (sigma >= self.min_sigma_px)
-        is_psf = is_candidate.copy()
-        is_psf[is_candidate] = mark_star_locus(stars.select(is_candidate), pixel_noise=noise)
-        if np.count_nonzero(is_psf) < MIN_LOCUS_STARS:
-            is_candidate &= (sigma**2 / major_px >= SINGLE_STAR_MIN_SIGMA_PX) & (
-                (major_px / sigma) ** 2 <= SINGLE_STAR_MAX_AXIS_RATIO
-            )
-            is_candidate &= (estimate_snr(stars, noise) >= SINGLE_STAR_MIN_SNR) & (
-                stars.peak > MIN_CONTRAST * stars.background
-            )
-            is_psf = is_candidate.copy()
-            is_psf[is_candidate] = mark_star_locus(stars.select(is_candidate), pixel_noise=noise)
-        return replace(stars, is_psf=is_psf)
+        minor_px = stars.sigma_px**2 / stars.major_px
+        is_candidate = (minor_px >= self.min_minor_px) & (stars.sigma_px >= self.min_sigma_px)
+        return replace(stars, is_psf=self.evidence.mark_stars(stars, is_candidate))

@@ -8,6 +8,7 @@ of a line is its brightness above its surroundings.
 """
 
 import math
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -50,6 +51,10 @@ MAX_STEP = 0.5
 SPIKE_STAR_RATIO, SPIKE_FADING = 30.0, 1.4
 """A line is a diffraction spike if it points at a star that is `SPIKE_STAR_RATIO` times brighter than the line, and its near
 third is `SPIKE_FADING` times brighter than its far third."""
+MAX_NEAR_AXIS_SLOPE = 0.15
+"""Slope against an axis up to which the search for streaks may have discarded a short line."""
+SHOULDER_RANGE = (0.05, 0.8)
+"""Range of heights, relative to its ridge, that a line of starlight has on both sides. Bad columns end abruptly."""
 
 
 class Line(NamedTuple):
@@ -176,6 +181,60 @@ def _is_artefact(
     return median(near) > SPIKE_FADING * median(far)
 
 
+def _has_soft_edges(image: NDArray[np.float32], line: Line) -> bool:
+    """Return whether the optics have drawn a line that nearly follows an axis, rather than the detector."""
+    across = 1j if abs(line.span.real) > abs(line.span.imag) else 1.0
+    reach = math.ceil(2 * line.half_width)
+    n_soft = 0
+    for fraction in (np.arange(N_SEGMENTS) + 0.5) / N_SEGMENTS:
+        # Whole pixels are sampled, because interpolation would soften any edge.
+        centre = np.round(line.start + fraction * line.span)
+        points = centre + across * (np.arange(-reach, reach + 1)[:, None] + 1j * np.arange(-16, 17))
+        profile = medians(_sample(image, points))
+        profile -= median(profile)
+
+        ridge = int(np.argmax(profile))
+        low, high = np.multiply(SHOULDER_RANGE, profile[ridge])
+        low = max(low, 2.0 * median(np.abs(profile)))
+        shoulders = [side[np.argmax(side < high)] for side in (profile[ridge:], profile[ridge::-1])]
+        n_soft += min(shoulders) > low
+    return 2 * n_soft > N_SEGMENTS
+
+
+def _find_threshold(overview: CoarseImage) -> float:
+    return max(LINE_SIGMA * overview.noise, MIN_CONTRAST * overview.level)
+
+
+def _find_min_length(overview: CoarseImage) -> float:
+    return max(MIN_LENGTH_FRACTION * min(overview.pixels.shape), MIN_LENGTH_PX / overview.cell_px)
+
+
+def find_lines_along_axes(overview: CoarseImage, image: NDArray[np.float32], *, known: Sequence[Line]) -> list[Line]:
+    """Return the known lines, and the lines of starlight along rows or columns, which `find_streaks` discards.
+
+    Most cameras are aligned with the sky, so this is the direction in which stars trail when the mount stops.
+    """
+    narrow_features = overview.pixels - overview.diffuse
+    is_bright = narrow_features > _find_threshold(overview) + median(narrow_features[::4, ::4].ravel())
+
+    lines = list(known)
+    px = overview.cell_px
+    for start, end in _propose_lines(is_bright.view(np.uint8), _find_min_length(overview))[: 2 * MAX_LINES]:
+        span = end - start
+        follows_axis = min(abs(span.real), abs(span.imag)) <= MAX_NEAR_AXIS_SLOPE * abs(span)
+        is_known = any(line.is_near(px * start) and line.is_near(px * end) for line in lines)
+        if is_known or not follows_axis or overview.is_saturated_along(start, end):
+            continue
+
+        ridge = _measure_ridge(overview, start, end)
+        if ridge is None:
+            continue
+        line = Line(px * start, px * span, px * ridge[0])
+        if _has_soft_edges(image, line):
+            lines.append(line)
+    return lines
+
+
 def find_streaks(overview: CoarseImage | None, *, trail_angle_rad: float | None = None) -> Streaks:
     """Find the streaks of an image.
 
@@ -188,14 +247,13 @@ def find_streaks(overview: CoarseImage | None, *, trail_angle_rad: float | None 
     """
     if overview is None:
         return Streaks()
-    threshold = max(LINE_SIGMA * overview.noise, MIN_CONTRAST * overview.level)
     narrow_features = overview.pixels - overview.diffuse
     # Subtract the column medians in each half of the detector. This removes bad columns and amplifier edges, which
     # would slow the search. It also removes the bias of the diffuse light, whose minimum filter follows noise dips.
     for half_image in np.array_split(narrow_features, min(2, len(narrow_features))):
         half_image -= medians(half_image[::4].T)
-    is_bright = narrow_features > threshold
-    min_length = max(MIN_LENGTH_FRACTION * min(is_bright.shape), MIN_LENGTH_PX / overview.cell_px)
+    is_bright = narrow_features > _find_threshold(overview)
+    min_length = _find_min_length(overview)
     lines = [
         (start, end)
         for start, end in _propose_lines(is_bright.view(np.uint8), min_length)

@@ -5,10 +5,12 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
 import numpy as np
+from numpy.typing import NDArray
 
 from payloads.quality.footprints import TRUNCATION_FACTOR, Footprint
+from payloads.quality.overview import CoarseImage
 from payloads.quality.stars import Stars
-from payloads.quality.streaks import Line
+from payloads.quality.streaks import MAX_LINES, Line, find_lines_along_axes
 from payloads.quantiles import median
 
 MIN_AXIS_RATIO = 2.5
@@ -87,28 +89,38 @@ def count_untrailed_sources(footprints: Iterable[Footprint], trails: Trails) -> 
     )
 
 
-def find_trails_among_streaks(lines: Sequence[Line], stars: Stars) -> Trails | None:
-    """Return the trails of stars that are too long to be traced; None unless parallel streaks outnumber the stars.
+def find_long_trails(
+    streaks: Sequence[Line], stars: Stars, overview: CoarseImage | None, image: NDArray[np.float32]
+) -> Trails | None:
+    """Return the trails of stars that are too long to be traced; None if stars outnumber the parallel lines.
 
     Parameters
     ----------
-    lines
-        The streaks, longest first.
     stars
-        The measured sources. A PSF star on a streak is a bright spot of it, and is not counted.
+        The measured sources. A PSF star that is long, or lies on a line, is a bright spot of a trail and is not counted.
     """
+    is_point = stars.is_psf & (stars.major_px**2 < MIN_AXIS_RATIO * stars.sigma_px**2)
+    points = (stars.x + 1j * stars.y)[is_point]
+
+    lines = list(streaks)
+    if overview is not None and len(points) <= MAX_LINES:
+        lines = find_lines_along_axes(overview, image, known=streaks)
     if len(lines) < 2:
         return None
-    positions = (stars.x + 1j * stars.y)[stars.is_psf]
-    n_stars = sum(not any(line.is_near(position) for line in lines) for position in positions)
+
     phasors = np.exp(2j * np.angle([line.span for line in lines]))
     is_parallel = np.abs(np.angle(phasors[:, None] / phasors)) < 2.0 * MAX_ANGLE_DIFFERENCE_RAD
     group = np.flatnonzero(is_parallel[np.argmax(is_parallel.sum(axis=1))])
+
+    n_stars = sum(not any(line.is_near(point) for line in lines) for point in points)
     # An aircraft has two lights, so two lines are trails only if there is no star at all.
-    if n_stars >= MIN_TRAILS or len(group) < (MIN_TRAILS if n_stars else 2):
+    min_lines = max(MIN_TRAILS, n_stars + 1) if n_stars else 2
+    if len(group) < min_lines:
         return None
+
+    length_px = max(abs(lines[index].span) for index in group)
     angle_rad = 0.5 * float(np.angle(phasors[group].sum())) % math.pi
-    return Trails(len(group), len(group) / (len(group) + n_stars), abs(lines[group[0]].span), angle_rad=angle_rad)
+    return Trails(len(group), len(group) / (len(group) + n_stars), length_px, angle_rad=angle_rad)
 
 
 def find_trails(footprints: list[Footprint]) -> Trails:

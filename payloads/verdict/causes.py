@@ -198,6 +198,8 @@ class CauseKind(StrEnum):
         {"drift": Message("Tracking error: a drift adds {blur:size} of blur", "Check the mount's tracking and the guider."),
          "trails": Message("Tracking failure: stars are trails of {length:size}",
                            "Check that the mount is tracking before the next long exposure.", BAD),
+         "stopped": Message("Tracking has stopped: there are no stars, and the right ascension runs on with the sky",
+                            "Find out why the mount has stopped. It may have reached a limit.", BAD),
          "smeared": Message("The telescope moved: {fraction:percent} of the starlight is in tails or secondary images, up to {length:size} away",
                             "Repeat the exposure. If it happens again, check the mount and the guider.", BAD),
          "excursion": Message("The mount left its track: stars have sharp cores, and much of their light is in trails",
@@ -217,11 +219,16 @@ class CauseKind(StrEnum):
         {"shake": Message("Wind shake: it adds {blur:size} of blur", "Point away from the wind, or close the vents on its side.")},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
     MOTION = "motion", CauseSpec(
-        "Elongated stars", "All stars are elongated in one direction. No telemetry distinguishes tracking from wind.",
+        "Elongated stars", "All stars are elongated in one direction. No telemetry distinguishes tracking from wind, "
+        "or from the defocus of astigmatic optics.",
         {"once": Message("Elongated stars: axis ratio {ratio:.2f}, from tracking or wind",
                          "If the next exposure is elongated too, check guiding and wind."),
          "persistent": Message("Elongated stars: axis ratio {ratio:.2f}, from tracking or wind",
                                "Check guiding and wind, or take shorter exposures."),
+         "oval": Message("Elongated stars: axis ratio {ratio:.2f}. They are also wide and flat, so this may be defocus",
+                         "If the next exposure is the same, run a focus sweep. Then check guiding and wind."),
+         "constant": Message("Elongated stars: axis ratio {ratio:.2f} at any exposure time, from focus, optics or vibration",
+                             "Run a focus sweep. If the stars stay elongated, check the collimation and the wind."),
          "unconfirmed": Message("Elongated source: axis ratio {ratio:.2f}. With so few sources, it may be a galaxy or a cosmic "
                                 "ray rather than a trailed star")},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
@@ -294,6 +301,8 @@ class CauseKind(StrEnum):
         "No stars", "The sky background is present, but the stars that this exposure should show are not.",
         {"empty": Message("No stars: thick cloud, or far out of focus",
                           "Look at the image: large rings mean defocus, and an even background means cloud.", BAD),
+         "cloud": Message("No stars: the cloud of the neighbouring exposures hides them",
+                          "Continue; move to a clearer field if possible.", BAD),
          "blank": Message("No stars or other sources in {time:.0f} s: probably thick cloud or a closed cover",
                           "Find out what blocks the light before anything is opened. If nothing does, check the focus and "
                           "the tracking.", BAD),
@@ -385,6 +394,8 @@ class CauseKind(StrEnum):
         "Bright sky", "The sky background is higher than the sun, the moon and earlier exposures predict.",
         {"unexplained": Message("Bright sky: the background is {ratio:ratio} times what the sun and moon explain", ACTION_FIND_LIGHT),
          "sudden": Message("Brighter sky: the background is {ratio:ratio} times that of this night's other exposures", ACTION_IF_LIGHT),
+         "flooded": Message("Much brighter sky: the background is {ratio:ratio} times that of this night's other exposures",
+                            ACTION_IF_LIGHT, Judgement.USABLE),
          "lit_cloud": Message("Brighter sky: the cloud is lit, and the background is {ratio:ratio} times what was expected")},
         explains=(SKY, TIME), is_actionable=True, group=BACKGROUND, role=Role.GENERAL)
     MOON = "moon", CauseSpec(

@@ -186,6 +186,8 @@ def _explain_missing_psf(signals: Signals) -> str:
         return "no pipeline has measured stars" if features.electronics.n_results else "no CCD has a result yet"
     if signals.counts.has_lost_light and sources.n_stars:
         return "too little light is left to measure the stars"
+    if signals.counts.are_too_sharp:
+        return "the sources are far sharper than this camera's stars, and may be cosmic rays"
     if has_rings(features) or has_trails(features):
         return "the sources are not point-like"
     if sources.n_star_like:

@@ -13,6 +13,7 @@ from operator import attrgetter
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAX_HIT_FWHM_PX
 from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO, Array, find_clear_level, find_median, find_quantile
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind, Units
 from payloads.verdict.features.units import convert_features
@@ -29,6 +30,8 @@ LOST_LIGHT_MAG = 2.5
 LOST_STAR_FRACTION, FEW_SOURCES, MIN_USUAL_STARS = 0.4, 12, 4
 """Fraction of a field's usual stars below which they count as lost; the number of sources that dust and hot pixels can
 give; and the number of stars that a field must usually have."""
+MIN_SHARPNESS_RATIO = 0.65
+"""FWHM, relative to that of the sharpest confirmed stars, that a change of the seeing does not reach."""
 
 _READERS: list[Reader] = []
 _NUMBERS: dict[Hashable, int] = {}
@@ -123,6 +126,8 @@ class ExposureTable:
     ----------
     has_lost_light
         The rows that have lost nearly all their light.
+    is_too_sharp
+        The rows whose "stars" are probably cosmic rays, although their own pixels do not show that.
     is_valid
         The rows with which others can be compared: they show stars, are meant to be in focus, and have the filter that
         their header names.
@@ -142,6 +147,7 @@ class ExposureTable:
     is_damaged = Column(_is_damaged)
 
     fwhm = Column("psf.fwhm_arcsec", is_positive=True)
+    fwhm_px = Column("psf.fwhm_px")
     remainder = Column("psf.budget.undiagnosed_fwhm", is_positive=True)
     ellipticity = Column("psf.ellipticity")
     kurtosis = Column("psf.kurtosis")
@@ -195,9 +201,13 @@ class ExposureTable:
         self.is_valid: Mask = (
             ~self.has_lost_light & ~is_starless & (self.is_routine == 1) & (self.has_wrong_filter == 0)
         )
-        if self.has_lost_light.any():
-            pairs = zip(self.records, self.has_lost_light.tolist(), strict=True)
-            self._read([_leave_out_stars(record) if has_lost_light else record for record, has_lost_light in pairs])
+
+        self.is_too_sharp = self._find_too_sharp() & (self.has_trails == 0)
+        self.is_valid &= ~self.is_too_sharp
+        has_false_stars = self.has_lost_light | self.is_too_sharp
+        if has_false_stars.any():
+            pairs = zip(self.records, has_false_stars.tolist(), strict=True)
+            self._read([_leave_out_stars(record) if is_false else record for record, is_false in pairs])
 
     def _read(self, records: list[Features]) -> None:
         self.records = records
@@ -208,11 +218,30 @@ class ExposureTable:
         is_dimmed = self.dimming_mag > min(0.0, find_quantile(self.dimming_mag, 0.0)) + LOST_LIGHT_MAG
         for system in set(self.system[is_dimmed].tolist()):
             rows = self.system == system
-            clear = system != CATALOGUE_SYSTEM and find_clear_level(
-                self.dimming_mag[rows], self.dimming_error_mag[rows]
-            )
-            is_dimmed[rows] = self.dimming_mag[rows] > (clear.value if clear else 0.0) + LOST_LIGHT_MAG
+            is_dimmed[rows] = self.dimming_mag[rows] > self._find_clear_dimming(system) + LOST_LIGHT_MAG
         return is_dimmed
+
+    def _find_clear_dimming(self, system: float) -> float:
+        if system == CATALOGUE_SYSTEM:
+            return 0.0
+        rows = self.system == system
+        clear = find_clear_level(self.dimming_mag[rows], self.dimming_error_mag[rows])
+        return clear.value if clear else 0.0
+
+    def measure_extinction(self, index: int) -> float:
+        """Return roughly how much fainter the stars of a row are than under a clear sky [mag]."""
+        return float(self.dimming_mag[index]) - self._find_clear_dimming(self.system[index])
+
+    def _find_too_sharp(self) -> Mask:
+        """Return the rows whose sources no other exposure confirms, and which are far sharper than all confirmed stars."""
+        is_tied = self.is_tied == 1
+        is_suspect: Mask = (self.fwhm_px < MAX_HIT_FWHM_PX) & ~is_tied & (self.is_for_focus == 0)
+        if not is_suspect.any():
+            return is_suspect
+
+        sharpest = find_quantile(self.fwhm[is_tied & (self.is_out_of_focus == 0)], 0.0)
+        is_reference = np.isin(self.system, self.system[is_tied])
+        return is_suspect & ~is_reference & (self.fwhm < MIN_SHARPNESS_RATIO * sharpest)
 
     def _find_remains(self, rows: Mask) -> Mask:
         """Return those rows that have only a few unrecognised sources, although no blur hides the stars of their field."""

@@ -17,6 +17,11 @@ MIN_GRADIENT = 0.25
 """Minimum change of the background across a mosaic, as a fraction of its level, for stray light. Moonlight gives less."""
 MAX_LIT_CLOUD_RATIO = 4.0
 """Maximum factor by which cloud that is lit by the moon or a town brightens the sky."""
+MAX_GOOD_LEVEL_RATIO = 3.0
+"""Rise of the level beyond all allowances above which an exposure is not Good, even if its scatter has hardly grown.
+
+That scatter is then mostly from warm pixels or crowding, which calibration removes, unlike the noise of the new light.
+"""
 BACKGROUND_SCATTER = 0.07
 """Scatter of the log level and of the log variance of the background about their predictions."""
 MIN_DARK_NOISE_RATIO = 1.4
@@ -79,14 +84,20 @@ def _find_sudden_light(signals: Signals) -> Finding | None:
     ratio, is_cloudy = max(level_ratio, 1.0 / signals.factors[Factor.SKY]), _is_cloudy(signals)
     stands_out = signals.thresholds.is_significant(math.log(level_ratio), BACKGROUND_SCATTER) or loss > 0.5
     is_significant = stands_out and not (is_cloudy and ratio < MAX_LIT_CLOUD_RATIO)
-    return replace(
-        _describe_brightness("lit_cloud" if is_cloudy else "sudden", ratio), loss=loss, is_significant=is_significant
-    )
+
+    variant = "sudden"
+    if is_cloudy:
+        variant = "lit_cloud"
+    elif level_ratio > MAX_GOOD_LEVEL_RATIO and signals.thresholds.min_loss < loss < 0.5:
+        variant = "sudden" if Factor.SKY in signals.excused else "flooded"
+    return replace(_describe_brightness(variant, ratio), loss=loss, is_significant=is_significant)
 
 
 @rule(CauseKind.BRIGHT_SKY)
 def find_bright_sky(signals: Signals) -> Finding | None:
     """Find an even background that neither the sun nor the moon explains."""
+    if signals.light.is_hidden_by_cloud:
+        return None
     findings = filter(None, (_find_unexplained_light(signals), _find_sudden_light(signals)))
     return max(findings, key=lambda finding: finding.is_significant, default=None)
 
@@ -94,6 +105,8 @@ def find_bright_sky(signals: Signals) -> Finding | None:
 @rule(CauseKind.STRAY_LIGHT)
 def find_stray_light(signals: Signals) -> Finding | None:
     """Find unexplained light that is uneven across a mosaic, or extra light in a part of the field."""
+    if signals.light.is_hidden_by_cloud:
+        return None
     gradient = signals.features.background and signals.features.background.gradient
     is_uneven = gradient and gradient.value > max(MIN_GRADIENT, 3 * gradient.error)
     if gradient and is_uneven and (light := _find_unexplained_light(signals)) and light.is_significant:

@@ -14,6 +14,8 @@ from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, has_doubles, ha
 
 FAILED_DISPLACED_FRACTION = 0.2
 """Fraction of the starlight in tails or secondary images that is a failure."""
+SIDEREAL_TOLERANCE = 0.15
+"""Relative tolerance on the drift of a mount at rest. Headers have its position from a few seconds before or after."""
 MAX_HIDDEN_MOTION = 2.0
 """Maximum motion in the telemetry, in units of the measured FWHM, that can be a part of that FWHM."""
 
@@ -26,6 +28,17 @@ def _find_trails(signals: Signals) -> Finding | None:
     return Finding(
         "trails", [make_evidence("Length of the trails", length, unit="″", digits=1), trails], {"length": length}
     )
+
+
+def _find_stopped_mount(signals: Signals) -> Finding | None:
+    """Find that the header shows a telescope at rest, whose trails are too faint or too few to be recognised."""
+    has_stars = signals.features.psf is not None and not signals.features.has_doubtful_psf
+    if has_stars or not signals.counts.has_enough_ccds or not signals.counts.continues_series:
+        return None
+    rate = signals.field.sidereal_drift
+    if not abs(rate - 1.0) < SIDEREAL_TOLERANCE:
+        return None
+    return Finding("stopped", [make_evidence("Change of the right ascension, relative to the sky's rotation", rate)])
 
 
 def _find_smear(signals: Signals) -> Finding | None:
@@ -82,7 +95,8 @@ def find_tracking_error(signals: Signals) -> Finding | None:
     smear, excursion = _find_smear(signals), _find_excursion(signals)
     if smear and excursion and (smear.variant, excursion.variant) == ("tails", "excursion"):
         smear = None  # Faint tails are only a part of the light that the cores have lost.
-    return _find_trails(signals) or smear or excursion or _find_motion(signals, "drift", MotionSource.DRIFT)
+    failure = _find_trails(signals) or _find_stopped_mount(signals)
+    return failure or smear or excursion or _find_motion(signals, "drift", MotionSource.DRIFT)
 
 
 @rule(CauseKind.WIND_SHAKE)
@@ -97,7 +111,15 @@ def find_elongation(signals: Signals) -> Finding | None:
     finding = _find_motion(
         signals, "unconfirmed" if signals.features.has_doubtful_psf else "once", MotionSource.UNKNOWN
     )
-    if finding and signals.blur.is_elongation_persistent(is_significant=finding.is_significant):
+    if finding is None:
+        return None
+
+    is_persistent = signals.blur.is_elongation_persistent(is_significant=finding.is_significant)
+    if is_persistent and signals.blur.is_elongation_constant:
+        return finding.as_variant("constant")
+    if signals.blur.is_wide_and_flat:
+        return finding.as_variant("oval")
+    if is_persistent:
         return finding.as_variant("persistent")
     return finding
 

@@ -71,6 +71,8 @@ def find_no_stars(signals: Signals) -> Finding | None:
     sources, counts, setup = signals.features.sources, signals.counts, signals.setup
     if sources is None or not (counts.is_starless and counts.has_enough_ccds):
         return None
+    if counts.are_stars_expected and signals.light.is_hidden_by_cloud:
+        return _count_stars(signals, "cloud")
     if counts.are_stars_expected:
         return _count_stars(signals, "shapeless" if counts.source_ratio >= MIN_SHAPELESS_SOURCE_RATIO else "empty")
     may_be_blank = setup.is_defocused or setup.image_type == "unknown"  # The latter may be a dark.

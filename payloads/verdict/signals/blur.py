@@ -20,7 +20,9 @@ from payloads.verdict.estimators import (
     find_quantile,
     list_measured,
 )
+from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
 from payloads.verdict.features.models import BlurBudget, Estimate, RegionKind
+from payloads.verdict.formatting import axis_ratio
 from payloads.verdict.peers import Night
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.signals.field import FieldSignals
@@ -42,6 +44,12 @@ EXTREME_FWHMS = ((6.0, 12.0), (12.0, 6.0))
 """Pairs of a FWHM in arcsec and in pixels. One above both values of a pair is unusual for any telescope."""
 N_RECENT_EXPOSURES, SEEING_STEP = 10, 0.15
 """Number of exposures among which one with about this FWHM shows that a blur lasts, and the relative tolerance."""
+MIN_TIME_RATIO = 2.0
+"""Ratio of two exposure times from which a drift would have made the longer exposure's stars clearly longer."""
+MAX_CONSTANT_EXPONENT = 0.3
+"""Power of the exposure time below which an elongation counts as constant. A drift has 1, and a random walk 0.5."""
+MIN_OVAL_WIDTH_RATIO = 1.2
+"""Width of elongated stars along their short axis, relative to the usual one, that is beyond ordinary seeing."""
 TYPICAL_FRACTION_OF_LIMIT = 0.75
 """Seeing that is assumed to be usual before any is measured, as a fraction of a limit on the FWHM."""
 
@@ -170,6 +178,37 @@ class BlurSignals:
         previous = np.nan_to_num(self._read_last(self._night.table.motion_fraction, 2))
         n_elongated = int(np.count_nonzero(previous > motion.usual + motion.excess / 2))
         return is_notable and n_elongated == 2
+
+    @property
+    def is_elongation_constant(self) -> bool:
+        """Whether the elongation has been the same in short and in long exposures, for as long as it has lasted."""
+        if self.is_fitted:
+            return False
+
+        table = self._night.table
+        own = self._night.own
+        elongation = table.fwhm * np.sqrt(table.motion_fraction)
+        length_ratios = self._read_last(elongation, N_RECENT_EXPOSURES)[::-1] / own(elongation)
+        time_ratios = self._read_last(table.exposure_time_s, N_RECENT_EXPOSURES)[::-1] / own(table.exposure_time_s)
+
+        has_lasted = np.logical_and.accumulate(length_ratios > 0.5)
+        lengths = np.append(length_ratios[has_lasted], 1.0)
+        times = np.append(time_ratios[has_lasted], 1.0)
+
+        longer, shorter = np.nonzero(times[:, np.newaxis] >= MIN_TIME_RATIO * times)
+        exponents = np.log(lengths[longer] / lengths[shorter]) / np.log(times[longer] / times[shorter])
+        return abs(find_median(exponents)) < MAX_CONSTANT_EXPONENT
+
+    @property
+    def is_wide_and_flat(self) -> bool:
+        """Whether the stars have flat tops, and are wide even along their short axis, which a drift leaves as it is."""
+        psf = self._psf
+        if psf is None or psf.kurtosis is None or psf.ellipticity is None or self.is_fitted:
+            return False
+
+        short_axis = self.fwhm / math.sqrt(axis_ratio(psf.ellipticity.value))
+        is_wide = short_axis > MIN_OVAL_WIDTH_RATIO * self._read_usual(BaselineQuantity.LOG_REMAINDER)
+        return is_wide and psf.kurtosis.value + psf.kurtosis.error < GAUSSIAN_KURTOSIS
 
     @property
     def is_lasting_with_active_optics(self) -> bool:

@@ -42,6 +42,8 @@ class CountSignals:
         Whether stars were looked for, and neither they nor rings were found.
     has_lost_light
         Whether so little light is left that the shapes of its sources are not believed.
+    are_too_sharp
+        Whether its sources are sharper than this camera's stars can be.
     """
 
     def __init__(self, night: Night, *, excused_factor: float) -> None:
@@ -57,6 +59,7 @@ class CountSignals:
         min_stars = max(1.0, electronics.n_results / 10)
         self.is_starless = night.own(night.table.n_stars) < min_stars and not has_rings(night.features)
         self.has_lost_light = night.has_lost_light
+        self.are_too_sharp = bool(night.table.is_too_sharp[night.index])
 
     @cached_property
     def n_usual(self) -> float:

@@ -1,5 +1,6 @@
 """The signals of the field's parts: regions with a loss, and the state of the amplifiers, the readout and the header."""
 
+import math
 from functools import cached_property
 
 import numpy as np
@@ -15,6 +16,8 @@ from payloads.verdict.signals.usual import UsualValues
 
 MAX_TARGET_LOSS, MAX_TARGET_DETECTORS = 0.2, 4
 """In a new field, extra light may be an extended target up to this loss of effective exposure time or this many CCDs."""
+SIDEREAL_DEG_PER_S = 360.0 / 86_164.1
+"""Rate at which the right ascension of a telescope at rest grows."""
 
 
 class FieldSignals:
@@ -134,6 +137,25 @@ class FieldSignals:
         for column in (table.level_e, table.noise_e, table.fwhm, table.ellipticity):
             rows &= column == self._night.own(column)
         return next((record.exposure_id for record in table.select(rows)), None)
+
+    @property
+    def sidereal_drift(self) -> float:
+        """The motion in right ascension since the last exposure: 0 while tracking, 1 at rest, and NaN after a slew."""
+        earlier = self._night.table.select(self._night.peers.tonight & self._night.peers.earlier)
+        if not earlier:
+            return math.nan
+
+        before = earlier[-1].setup
+        now = self._night.features.setup
+        if before.begin is None or now.begin is None or now.begin <= before.begin:
+            return math.nan
+
+        rotation_deg = SIDEREAL_DEG_PER_S * (now.begin - before.begin).total_seconds()
+        positions = np.array([[before.ra_deg, before.dec_deg], [now.ra_deg, now.dec_deg]], dtype=np.float64)
+        ra_step_deg, dec_step_deg = positions[1] - positions[0]
+        if abs(dec_step_deg) > 0.1 * rotation_deg:
+            return math.nan
+        return math.remainder(ra_step_deg, 360.0) / rotation_deg
 
     @property
     def new_header_conflicts(self) -> list[str]:

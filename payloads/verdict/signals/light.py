@@ -16,7 +16,7 @@ from payloads.verdict.estimators import (
     find_quantile,
 )
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, RegionKind
-from payloads.verdict.peers import CLEARLY_FAINTER_MAG, Night
+from payloads.verdict.peers import CLEARLY_FAINTER_MAG, MAX_RECENT_S, Night
 from payloads.verdict.requirements import Thresholds
 from payloads.verdict.signals.earlier_nights import N_THROUGHPUT_NIGHTS, find_throughput_decline
 from payloads.verdict.signals.expected_background import find_growth
@@ -44,6 +44,8 @@ NOISIER_ERROR_MAG = 0.15
 
 Hot pixels and particle hits add flux to every aperture, but not to the median background.
 """
+MIN_NEARBY_CLOUD_MAG = 0.4
+"""Extinction of a neighbouring exposure from which its cloud may have hidden all stars of this one."""
 MIN_PATCHY_RANGE_MAG, MIN_PATCHY_RATIO = 0.3, 0.3
 """Minimum range of the extinction across a mosaic, absolute and relative to the median. Vignetting causes less."""
 
@@ -162,6 +164,19 @@ class LightSignals:
     def transparency(self) -> float | None:
         """The flux of the median star relative to a clear sky."""
         return None if self.extinction is None else 10.0 ** (-0.4 * self.extinction.value)
+
+    @cached_property
+    def is_hidden_by_cloud(self) -> bool:
+        """Whether the stars are gone, and the last or the next exposure that shows some is dimmed by cloud."""
+        night = self._night
+        table = night.table
+        if not (night.has_lost_light or night.own(table.n_stars) == 0):
+            return False
+
+        is_near = np.abs(table.begin_s - night.own(table.begin_s)) <= MAX_RECENT_S
+        measured = np.flatnonzero(night.peers.tonight & is_near & np.isfinite(table.dimming_mag))
+        neighbours = [*measured[measured < night.index][-1:], *measured[measured > night.index][:1]]
+        return any(table.measure_extinction(index) > MIN_NEARBY_CLOUD_MAG for index in neighbours)
 
     @property
     def patchy_range(self) -> tuple[float, float] | None:

@@ -30,10 +30,10 @@ def test_clusters_of_hot_pixels_alone_in_a_long_exposure_are_no_stars():
     assert (metrics["is_blank"], metrics["n_psf_stars"], metrics["psf_fwhm_arcsec"]) == (True, 0, None)
 
 
-def test_the_same_sources_may_be_stars_in_a_short_exposure_or_a_small_field():
+def test_a_short_exposure_or_a_small_field_need_not_show_a_star():
     light = make_three_sources(1.5, 3000)
     for metrics in (measure(light, exposure_time_s=2.0), measure(light[:800])):
-        assert (metrics["is_blank"], metrics["n_psf_stars"]) == (False, 3)
+        assert (metrics["is_blank"], metrics["n_psf_stars"]) == (False, 0)
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,225 @@
+"""Decide which sources are stars, from their shape, their significance and what the camera's stars can look like.
+
+A *hit* is a cosmic ray or a cluster of hot pixels. Hits can agree in size and shape as stars do, and there can be any
+number of them, so no count is evidence of stars. But a hit is narrow or rough, and its charge is limited.
+"""
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import cached_property
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+from numpy.typing import NDArray
+
+from payloads.gaussian import MAX_HIT_FWHM_PX, SIGMA_TO_FWHM
+from payloads.quality.cores import replace_non_finite
+from payloads.quality.footprints import MIN_CONTRAST
+from payloads.quality.sky import SkyBackground, Sources, sky_level_at
+from payloads.quality.spikes import NEIGHBOURS
+from payloads.quality.stars import Stars, estimate_snr, mark_star_locus
+from payloads.quantiles import median, medians
+
+MAX_HIT_CHARGE_E = 20_000.0
+"""Maximum charge of a round hit. A particle that leaves more draws a track."""
+MIN_WIDTH_OVER_HITS = 1.4
+"""Factor by which a star must be wider than the typical hit of its image. Overlapping hits reach less."""
+MIN_SMOOTH_FRACTION = 0.6
+"""Fraction of a resolved source's light that a median filter leaves. It leaves little of a group of hits."""
+MAX_ROUGH_STAR_PX = 2.5
+"""FWHM up to which a star with a sharp peak can lose more than that."""
+CORE_LEVEL = 0.4
+"""Fraction of a source's peak above which a pixel belongs to its core."""
+MIN_SKIRT, MIN_RESOLVED_SKIRT = 0.015, 0.1
+"""Minimum light in the pixels around the core, relative to the peak: for a star of one pixel, and for a resolved one."""
+MIN_FAINT_NARROW_ARCSEC = 1.5
+"""Minimum FWHM of faint stars that are as narrow as hits. Cameras at sites with better seeing have smaller pixels."""
+MIN_BRIGHT_FLUX_SIGMA, MAX_BRIGHT_AXIS_RATIO = 400.0, 1.2
+"""Minimum flux of the brightest of them in units of a pixel's noise, and their maximum relative axis ratio."""
+MAX_BLEND_FWHM_PX, MAX_SEPARATE_HITS = 3.5, 50
+"""Width that touching hits can reach, and the number of detections above which some will touch."""
+MIN_BRIGHTNESS_RANGE = 3.0
+"""Minimum flux of the brightest tenth of such stars, relative to the median source. Star counts give 7 or more."""
+MIN_UNSATURATED_KURTOSIS = 1.95
+"""Kurtosis below which bright stars may be wide only because their tops are cut off."""
+MIN_LOCUS_STARS = 3
+"""Number of sources whose common shape is no coincidence. Fewer must each look like a star."""
+SINGLE_STAR_MIN_FWHM_PX, SINGLE_STAR_MAX_AXIS_RATIO, SINGLE_STAR_MIN_SNR = 1.4, 2.5, 15.0
+"""Minimum width, maximum axis ratio and minimum signal-to-noise ratio of a source that is judged on its own."""
+N_EXAMINED = 5
+"""Number of sources of one shape whose pixels are examined."""
+N_EXAMINED_DETECTIONS = 100
+"""Number of brightest detections that are examined in an image without stars."""
+
+
+class _Light(NamedTuple):
+    """The light of a source.
+
+    Attributes
+    ----------
+    smooth_fraction
+        The fraction that remains after a median filter.
+    skirt, smooth_skirt
+        The level around its core relative to its peak, before and after that filter. Hot pixels have none.
+    """
+
+    charge_e: float
+    smooth_fraction: float
+    skirt: float
+    smooth_skirt: float
+
+    @property
+    def is_smooth(self) -> bool:
+        return self.smooth_fraction >= MIN_SMOOTH_FRACTION and self.smooth_skirt >= MIN_RESOLVED_SKIRT
+
+    @property
+    def is_too_bright_for_hit(self) -> bool:
+        return self.charge_e > MAX_HIT_CHARGE_E and self.skirt >= MIN_SKIRT
+
+
+@dataclass(frozen=True)
+class StarEvidence:
+    """The test for stars in one image.
+
+    Attributes
+    ----------
+    gain
+        Electron per unit of the image.
+    scale_arcsec
+        Side of a pixel on the sky; None if it is unknown.
+    """
+
+    image: NDArray[np.float32]
+    sky: SkyBackground
+    sources: Sources
+    gain: float
+    scale_arcsec: float | None = None
+
+    def mark_stars(self, measured: Stars, is_candidate: NDArray[np.bool_]) -> NDArray[np.bool_]:
+        """Return which candidates are stars: those of the most common shape, or else those that convince on their own."""
+        in_locus = self._mark_locus(measured, is_candidate)
+        locus = measured.select(in_locus)
+        if len(locus) >= MIN_LOCUS_STARS and self._are_stars(locus) and not self._has_wider_stars(locus, measured):
+            return in_locus
+
+        min_fwhm_px = SINGLE_STAR_MIN_FWHM_PX
+        has_hits = len(locus) >= MIN_LOCUS_STARS
+        if has_hits:
+            min_fwhm_px = MIN_WIDTH_OVER_HITS * min(median(_measure_width(locus)), MAX_HIT_FWHM_PX)
+
+        is_star = is_candidate & self._mark_distinct(measured) & (_measure_width(measured) >= min_fwhm_px)
+        for index in np.flatnonzero(is_star):
+            is_star[index] = self._are_stars(measured.select(np.arange(len(measured)) == index))
+        is_star = self._mark_locus(measured, is_star)
+
+        if len(self.sources) > MAX_SEPARATE_HITS and np.count_nonzero(is_star) < MIN_LOCUS_STARS:
+            for index in np.flatnonzero(is_star & (_measure_width(measured) <= MAX_BLEND_FWHM_PX)):
+                light = self._examine_typical(measured.select(np.arange(len(measured)) == index))
+                is_star[index] = light.is_too_bright_for_hit
+        return is_star
+
+    def has_light_from_sky(self) -> bool:
+        """Return whether any detection is more than a hit, even if it cannot be measured as a star."""
+        detections = self._examine_detections(N_EXAMINED_DETECTIONS)
+        return any(light.is_smooth or light.is_too_bright_for_hit for light in detections)
+
+    def _mark_locus(self, measured: Stars, is_candidate: NDArray[np.bool_]) -> NDArray[np.bool_]:
+        in_locus = is_candidate.copy()
+        in_locus[is_candidate] = mark_star_locus(measured.select(is_candidate), pixel_noise=self.sky.noise or 0.0)
+        return in_locus
+
+    def _mark_distinct(self, measured: Stars) -> NDArray[np.bool_]:
+        """Return which sources are compact, and stand out from the noise and from the structure of a flat field."""
+        is_compact = (measured.major_px / measured.sigma_px) ** 2 <= SINGLE_STAR_MAX_AXIS_RATIO
+        is_significant = estimate_snr(measured, self.sky.noise or 0.0) >= SINGLE_STAR_MIN_SNR
+        return np.asarray(is_compact & is_significant & (measured.peak > MIN_CONTRAST * measured.background))
+
+    def _are_stars(self, group: Stars) -> bool:
+        """Return whether one source, or several of one shape, cannot be hits."""
+        light = self._examine_typical(group)
+        width_px = median(_measure_width(group))
+        if width_px > MAX_BLEND_FWHM_PX:
+            return light.is_smooth
+
+        if light.skirt < min(MIN_SKIRT * width_px**2, MIN_RESOLVED_SKIRT):
+            return False
+        if width_px > MAX_ROUGH_STAR_PX:
+            return light.is_smooth
+        is_resolved = width_px >= MAX_HIT_FWHM_PX and (light.is_smooth or light.skirt >= MIN_RESOLVED_SKIRT)
+        if is_resolved or light.is_too_bright_for_hit:
+            return True
+
+        fwhm_arcsec = SIGMA_TO_FWHM * median(group.sigma_px) * (self.scale_arcsec or math.inf)
+        return fwhm_arcsec >= MIN_FAINT_NARROW_ARCSEC and self._has_bright_stars
+
+    def _has_wider_stars(self, locus: Stars, measured: Stars) -> bool:
+        """Return whether a faint, narrow locus is one of hits, because the brightest sources are far wider stars."""
+        width_px = median(_measure_width(locus))
+        if width_px >= MAX_HIT_FWHM_PX or self._examine_typical(locus).is_too_bright_for_hit:
+            return False
+
+        bright = measured.select(np.arange(len(measured)) < max(len(measured) / 10, MIN_LOCUS_STARS))
+        is_saturated = median(bright.named_higher_moments()["kurtosis"]) < MIN_UNSATURATED_KURTOSIS
+        return not is_saturated and median(_measure_width(bright)) > MIN_WIDTH_OVER_HITS * width_px
+
+    @cached_property
+    def _has_bright_stars(self) -> bool:
+        """Whether the brightest sources are round and far brighter than the others. The brightest hits are tracks."""
+        sources = self.sources
+        if len(sources) == 0:
+            return False
+        min_flux = max(MIN_BRIGHTNESS_RANGE * median(sources.flux), MIN_BRIGHT_FLUX_SIGMA * (self.sky.noise or 0.0))
+        n_bright = min(math.ceil(len(sources) / 10), N_EXAMINED_DETECTIONS)
+
+        # A drift elongates all stars in one way, whereas a track is the longer the more charge it has.
+        axis_ratios = (sources.major_px / sources.sigma_px) ** 2
+        is_round = axis_ratios[:n_bright] <= MAX_BRIGHT_AXIS_RATIO * median(axis_ratios)
+        has_skirt = np.array([light.skirt >= MIN_SKIRT for light in self._examine_detections(n_bright)])
+        return bool(np.mean(is_round & has_skirt & (sources.flux[:n_bright] > min_flux)) > 0.5)
+
+    def _examine_detections(self, n_brightest: int) -> Iterator[_Light]:
+        sources = self.sources.select(np.arange(len(self.sources)) < n_brightest)
+        levels = sky_level_at(self.sky, sources.x, sources.y)
+        return map(self._examine, sources.x, sources.y, sources.sigma_px, levels)
+
+    def _examine_typical(self, group: Stars) -> _Light:
+        """Return the medians for the first few of some sources."""
+        first = np.column_stack((group.x, group.y, group.sigma_px, group.background))[:N_EXAMINED]
+        examined = np.array([self._examine(*source) for source in first.tolist()])
+        return _Light(*medians(examined.T).tolist())
+
+    def _examine(self, x: float, y: float, sigma_px: float, level: float) -> _Light:
+        radius = math.ceil(2.0 * sigma_px) + 1
+        column = max(round(x) - radius, 0)
+        row = max(round(y) - radius, 0)
+        stamp = self.image[row : row + 2 * radius + 1, column : column + 2 * radius + 1]
+        stamp = replace_non_finite(stamp - np.float32(level))
+
+        row_weights = np.exp(-0.5 * ((row + np.arange(stamp.shape[0]) - y) / sigma_px) ** 2)
+        column_weights = np.exp(-0.5 * ((column + np.arange(stamp.shape[1]) - x) / sigma_px) ** 2)
+        flux = float(row_weights @ stamp @ column_weights)
+        smooth = np.asarray(cv2.medianBlur(stamp, 3), dtype=np.float32)
+
+        charge_e = 2.0 * flux * self.gain  # A Gaussian weight of the source's own size takes half of its flux.
+        if (self.sky.noise or 0.0) * self.gain < 1.0:
+            charge_e = math.inf  # No sky is so quiet, so the image has been scaled, and the charge may be any.
+        return _Light(
+            charge_e=charge_e,
+            smooth_fraction=float(row_weights @ smooth @ column_weights) / max(flux, 1e-30),
+            skirt=_measure_skirt(stamp),
+            smooth_skirt=_measure_skirt(smooth),
+        )
+
+
+def _measure_skirt(stamp: NDArray[np.float32]) -> float:
+    peak = max(float(stamp.max()), 1e-30)
+    is_core = stamp > CORE_LEVEL * peak
+    is_around = (cv2.dilate(is_core.view(np.uint8), NEIGHBOURS) > 0) & ~is_core
+    return median(stamp[is_around]) / peak if is_around.any() else CORE_LEVEL
+
+
+def _measure_width(stars: Stars) -> NDArray[np.float64]:
+    """Return the FWHM along the shorter axis [px]."""
+    return np.asarray(SIGMA_TO_FWHM * stars.sigma_px**2 / stars.major_px)

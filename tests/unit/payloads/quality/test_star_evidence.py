@@ -1,0 +1,117 @@
+"""No number of cosmic rays and hot pixels passes for stars, while sparse, faint and undersampled stars do."""
+
+import cv2
+import numpy as np
+import pytest
+from scipy.special import ndtr
+
+from payloads.isr.cosmic_rays import find_cosmic_rays
+from payloads.quality.measure import measure_quality
+from payloads.verdict.grades import Judgement
+from tests.support.simple_verdicts import judge_metrics
+from tests.unit.payloads.quality.quality_images import make_sky
+from tests.unit.payloads.quality.test_morphology import X, Y, measure
+from tests.unit.payloads.quality.test_moved_telescope import PEAKS, make_line, make_star_field
+
+SIDE_PX = 512
+ROWS, COLUMNS = np.mgrid[-12:13, -12:13]
+
+
+def draw_spot(rng, fwhm_px, length_px=0.0):
+    path = np.linspace(-0.5, 0.5, 1 + round(2 * length_px)) * length_px * np.exp(2j * np.pi * rng.random())
+    offsets = (COLUMNS + 1j * ROWS)[..., None] - path - complex(*rng.random(2))
+    sigma_px = np.sqrt(max((fwhm_px / 2.355) ** 2 - 1 / 12, 0.01))  # The FWHM includes the pixel's own width.
+    along_x, along_y = (
+        ndtr((at + 0.5) / sigma_px) - ndtr((at - 0.5) / sigma_px) for at in (offsets.real, offsets.imag)
+    )
+    spot = (along_x * along_y).sum(axis=2)
+    return spot / spot.sum()
+
+
+def draw_track(rng):
+    length_px = min(rng.exponential(3.0), 16.0)
+    return rng.lognormal(7.3, 0.6) * (1 + length_px / 2) * draw_spot(rng, rng.uniform(0.7, 1.6), length_px)
+
+
+def draw_hot_pixels(rng):
+    height, width = rng.choice([1, 1, 2, 2, 3], 2)
+    is_hot = (np.minimum(ROWS, COLUMNS) >= 0) & (height > ROWS) & (width > COLUMNS)
+    return is_hot * 10 ** rng.uniform(2.3, 4.5) * rng.uniform(0.6, 1.0, is_hot.shape)
+
+
+HITS = {
+    "round": lambda rng: rng.lognormal(8.0, 0.4) * draw_spot(rng, 1.4),
+    "tracks": draw_track,
+    "hot": draw_hot_pixels,
+    "mixed": lambda rng: HITS[rng.choice(["round", "tracks", "hot"])](rng),
+}
+
+
+def scatter(rng, stamps):
+    light = np.zeros((SIDE_PX, SIDE_PX))
+    for stamp in stamps:
+        row, column = rng.integers(10, SIDE_PX - 35, 2)
+        light[row : row + 25, column : column + 25] += stamp
+    return light
+
+
+def measure_stars(light, scale_arcsec):
+    """Return the number of PSF stars and their FWHM [px]."""
+    image = make_sky(light.shape, level=400.0, stars=light)
+    mask = np.zeros(image.shape, np.int32)
+    find_cosmic_rays(image, image + np.float32(36.0), mask, pixel_scale_arcsec=scale_arcsec)
+    stars = measure_quality(image, mask, pixel_scale_arcsec=scale_arcsec).stars
+    sigmas_px = stars.sigma_px[stars.is_psf]
+    return len(sigmas_px), 2.355 * float(np.median(sigmas_px)) if len(sigmas_px) else None
+
+
+@pytest.mark.parametrize("kind", HITS)
+@pytest.mark.parametrize("n_hits", [0, 1, 3, 6, 12, 40, 150, 400, 1000])
+def test_a_frame_without_stars_is_never_good(kind, n_hits):
+    rng = np.random.default_rng(n_hits)
+    light = scatter(rng, [HITS[kind](rng) for _ in range(n_hits)])
+    for scale_arcsec in (0.4, 3.0):
+        n_stars, fwhm_px = measure_stars(light, scale_arcsec)
+        assert n_stars == 0
+        assert judge_metrics(n_psf_stars=n_stars, psf_fwhm_arcsec=fwhm_px).judgement is not Judgement.GOOD
+
+
+@pytest.mark.parametrize("kind", HITS)
+def test_a_few_stars_are_found_among_many_hits(kind):
+    rng = np.random.default_rng(1)
+    stars = [30_000 * draw_spot(rng, 2.8) for _ in range(4)]
+    _, fwhm_px = measure_stars(scatter(rng, stars + [HITS[kind](rng) for _ in range(60)]), 1.0)
+    assert fwhm_px == pytest.approx(2.8, rel=0.1)
+
+
+@pytest.mark.parametrize("fwhm_px", [1.2, 1.5, 1.9])
+@pytest.mark.parametrize("fluxes", [np.full(6, 40_000), 20_000 / np.arange(1, 30)], ids=["bright", "faint"])
+def test_undersampled_stars_are_stars(fwhm_px, fluxes):
+    rng = np.random.default_rng(2)
+    light = scatter(rng, [flux * draw_spot(rng, fwhm_px) for flux in fluxes])
+    assert measure_stars(light, 3.0)[1] == pytest.approx(fwhm_px, rel=0.2)
+
+
+@pytest.mark.parametrize("angle_deg", [0, 1.5, 12, 88, 90])
+def test_faint_trails_among_cosmic_rays_are_found_in_any_direction(angle_deg):
+    rng = np.random.default_rng(3)
+    light = sum(make_line(at, 600 - at, angle_deg, rng.uniform(50, 140)) for at in (70, 190, 260, 410, 520))
+    light[:SIDE_PX, :SIDE_PX] += scatter(rng, [HITS["round"](rng) for _ in range(12)])
+    metrics = measure(light)
+    assert metrics["trail_fraction"] > 0.5
+    assert abs(np.sin(np.radians(metrics["trail_angle_deg"] - angle_deg))) < 0.03
+
+
+@pytest.mark.parametrize(
+    "light",
+    [100.0 * (X % 130 == 50), 900.0 * (X % 130 // 2 == 25), 100.0 * (Y % 130 == 50), 40 + 40 * np.sin(Y / 4)],
+    ids=["columns", "double columns", "rows", "banding"],
+)
+def test_lines_of_the_detector_are_no_trails(light):
+    assert not measure(light)["n_trails"]
+
+
+def test_hollow_ovals_are_rings():
+    radius = np.hypot(COLUMNS / 10, ROWS / 5.5)
+    oval = cv2.GaussianBlur(np.pad(1.0 * ((radius > 0.45) & (radius < 1)), 4), (0, 0), 1.1)
+    assert measure(make_star_field(oval, PEAKS))["ring_fraction"] > 0.5
