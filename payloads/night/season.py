@@ -1,8 +1,6 @@
 """Add up and compare the exposures of a target over several nights."""
 
 import math
-import statistics
-from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
 from pydantic import Field
@@ -13,9 +11,22 @@ from payloads.night.graded import ReportedExposure, describe_exposure, measured_
 from payloads.night.models import ReportModel
 from payloads.night.targets import CountedExposure, TargetTime, add_up_targets, is_of_target, is_survey
 from payloads.night.totals import Night
+from payloads.verdict.causes import CauseKind
+from payloads.verdict.features.models import SAME_FIELD_FRACTION
 from payloads.verdict.verdict import Judgement, LimitedQuantity
+from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.target_names import normalise_target
+
+DEPTH_QUANTITIES = frozenset({LimitedQuantity.TRANSPARENCY, LimitedQuantity.SKY, LimitedQuantity.EFFECTIVE_TIME})
+"""The quantities whose loss a weight makes up for."""
+
+DAMAGING_CAUSES = frozenset({
+    CauseKind.OVEREXPOSED, CauseKind.READ_OUT_FAILED, CauseKind.WRONG_FIELD, CauseKind.PATCHY_CLOUDS, CauseKind.DARK_PART,
+    CauseKind.STRAY_LIGHT, CauseKind.EXCESS_NOISE,
+})  # fmt: skip
+"""The causes that leave a pattern in a stack, although the stars have their usual shape."""
 
 
 class GradedExposure(ReportedExposure):
@@ -29,6 +40,19 @@ class GradedExposure(ReportedExposure):
     effective_fraction: float | None = Field(description="The effective exposure time over the exposure time.")
     usual_fwhm: float | None = Field(description="The FWHM to which `effective_fraction` refers.")
     sky_variance: float | None = Field(description="Of the background, per second and per square of the FWHM's unit.")
+    is_only_fainter: bool = Field(
+        default=False,
+        description="Whether it is Bad only for faint stars or a bright sky, and no observer has said so.",
+    )
+    ra_deg: float | None = None
+    dec_deg: float | None = None
+    pointing_tolerance_deg: float = Field(default=0.0, description="Maximum offset between exposures of one field.")
+    readout_mode: str = ""
+
+    @property
+    def is_doubtful_reject(self) -> bool:
+        """Whether it is Bad, but may be a dark or a flat. No list has it, because a script may delete the rejects."""
+        return self.may_be_calibration and self.grade is Judgement.BAD and not self.is_overridden
 
     @property
     def is_regraded(self) -> bool:
@@ -68,8 +92,13 @@ def grade_exposures(
 ) -> list[GradedExposure]:
     """Return the exposures of a night in the order of their start. ``stored`` have the verdicts that observers saw."""
     at_the_time = {exposure.exposure: exposure for exposure in stored}
+    modes = {exposure.metadata.readout_mode for exposure in night.exposures}
+    tolerances_deg = {mode: _find_pointing_tolerance_deg(camera_in_mode(camera, mode)) for mode in modes}
+
     graded = []
     for exposure in night.exposures:
+        header = exposure.metadata
+        has_coordinates = bool(header.ra_deg or header.dec_deg)  # Software without a mount writes zeros.
         reported = describe_exposure(exposure, night, has_pixel_scale=camera.has_pixel_scale)
         grade, fwhm = reported.grade or Judgement.CANNOT_TELL, reported.fwhm
         on_fwhm = find_check(exposure, LimitedQuantity.IMAGE_QUALITY)
@@ -84,9 +113,34 @@ def grade_exposures(
                 effective_fraction=_read_effective_fraction(exposure),
                 usual_fwhm=fwhm and fwhm * usual_ratio,
                 sky_variance=_read_sky_variance(exposure, reported),
+                is_only_fainter=exposure.exposure not in night.observer_overrides
+                and _is_only_fainter(exposure, reported),
+                ra_deg=header.ra_deg if has_coordinates else None,
+                dec_deg=header.dec_deg if has_coordinates else None,
+                pointing_tolerance_deg=tolerances_deg[header.readout_mode],
+                readout_mode=header.readout_mode,
             )
         )
     return sorted(graded, key=lambda exposure: str(exposure.begin or ""))
+
+
+def _find_pointing_tolerance_deg(camera: Camera) -> float:
+    x_min, x_max, y_min, y_max = extent_mm(camera)
+    return SAME_FIELD_FRACTION * min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm / 3600.0
+
+
+def _is_only_fainter(exposure: NightExposure, reported: ReportedExposure) -> bool:
+    verdict = exposure.verdict
+    if verdict is None or reported.grade is not Judgement.BAD or reported.fwhm is None or reported.is_for_focus:
+        return False
+    if any(check.judgement is Judgement.BAD and check.requirement not in DEPTH_QUANTITIES for check in verdict.checks):
+        return False
+
+    for cause in verdict.causes_to_correct:
+        has_halos = (cause.kind, cause.variant) == (CauseKind.LIGHT_MISSING, "dew")
+        if cause.grade is Judgement.BAD or cause.kind in DAMAGING_CAUSES or has_halos:
+            return False
+    return True
 
 
 def _read_effective_fraction(exposure: NightExposure) -> float | None:
@@ -139,33 +193,3 @@ def add_up_season(
             yields.append(NightYield(day_obs=day_obs, targets=None if nights[day_obs] is None else rows))
     unit = "″" if camera.has_pixel_scale else "px"
     return Season(camera=camera.name, is_survey=by_program, fwhm_unit=unit, targets=targets, nights=yields)
-
-
-def weigh_exposures(exposures: Iterable[GradedExposure]) -> dict[int, float]:
-    """Return the weights for a stack, by exposure id. The best keeper of each target and filter has the weight 1.
-
-    A weight is proportional to the effective exposure time. The verdict gives that for the FWHM that was usual at the
-    time, so it is converted to one FWHM and one background for all nights. An exposure without an effective exposure time has no weight.
-    """
-    groups = defaultdict(list)
-    for exposure in exposures:
-        if exposure.effective_fraction is not None:
-            groups[normalise_target(exposure.target), exposure.physical_filter].append(exposure)
-    return {exposure_id: weight for group in groups.values() for exposure_id, weight in _weigh_group(group).items()}
-
-
-def _weigh_group(exposures: Sequence[GradedExposure]) -> dict[int, float]:
-    kept = [exposure for exposure in exposures if exposure.grade in {Judgement.GOOD, Judgement.USABLE}] or exposures
-    typical_fwhm = statistics.median([exposure.usual_fwhm for exposure in kept if exposure.usual_fwhm] or [1.0])
-    darkest = min((exposure.sky_variance for exposure in kept if exposure.sky_variance), default=None)
-    depths = {}
-    for exposure in exposures:
-        fwhm, usual_fwhm = exposure.fwhm or typical_fwhm, exposure.usual_fwhm or typical_fwhm
-        # The verdict gives no credit for stars that are sharper than usual. It leaves out moonlight, and any loss on which
-        # the user has set a limit, so the measured FWHM, transparency and background bound the result.
-        light = 1.0 if exposure.transparency is None else min(exposure.transparency, 1.0) ** 2
-        darkness = darkest / exposure.sky_variance if darkest and exposure.sky_variance else 1.0
-        per_second = min((exposure.effective_fraction or 0.0) / min(fwhm, usual_fwhm) ** 2, light * darkness / fwhm**2)
-        depths[exposure.exposure_id] = (exposure.exposure_time_s or 1.0) * per_second
-    best = max(depths[exposure.exposure_id] for exposure in kept) or 1.0
-    return {exposure_id: round(min(depth / best, 1.0), 3) for exposure_id, depth in depths.items()}

@@ -36,6 +36,9 @@ class Judgement(StrEnum):
         return self in {Judgement.USABLE, Judgement.BAD}
 
 
+KEPT_GRADES = frozenset({Judgement.GOOD, Judgement.USABLE})
+"""The grades of the exposures that are worth keeping."""
+
 SEVERITY = (Judgement.GOOD, Judgement.USABLE, Judgement.CANNOT_TELL, Judgement.BAD)
 """The grades from best to worst. An exposure that cannot be measured may be worse than usable."""
 

@@ -15,6 +15,7 @@ from typer.core import TyperGroup
 from rapid.cli.config_option import OPTION, move_option_first
 from rapid.cli.former_spellings import add_former_spellings
 from rapid.cli.placeholders import use_plain_placeholders
+from rapid.cli.repeated_options import STRICT_COMMANDS, refuse_repeated_options
 from rapid.cli.shared_options import add_shared_options
 
 COMMAND_WORDS = "rapid.command_words"
@@ -139,6 +140,8 @@ class LazyCommands(UserDict[str, Any]):
             if not isinstance(command, FullSummaryGroup):
                 add_former_spellings(command, name)
             use_plain_placeholders(command)
+            if name in STRICT_COMMANDS:
+                refuse_repeated_options(command)
         return self.data[name]
 
 

@@ -9,14 +9,12 @@ from typing import Annotated
 
 import typer
 
-from payloads.verdict.grades import Judgement
+from payloads.verdict.grades import KEPT_GRADES, Judgement
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.file_lists import FileList
 from rapid.cli.options import parse_path
 from rapid.cli.output import print_note
-
-KEPT_GRADES = frozenset({Judgement.GOOD, Judgement.USABLE})
 
 UNTYPED_NOTE = "It has no image type and no stars, so it may be a dark or a flat."
 """Why a Bad exposure is not among the rejects, which a script may delete."""
@@ -39,7 +37,11 @@ LinkOption = Annotated[
 ]
 ByTargetOption = Annotated[
     bool,
-    typer.Option("--by-target", help="Arrange the links by target and filter, beside their biases, darks and flats."),
+    typer.Option(
+        "--by-target",
+        help="Arrange the links by field and filter, beside their biases, darks and flats. Unless you choose grades, "
+        "this also takes the Bad exposures that are only fainter.",
+    ),
 ]
 SkyOnlyOption = Annotated[
     bool | None,
@@ -94,7 +96,8 @@ def describe_grades(grades: Iterable[str], noun: str) -> str:
 
 def describe_choice(n_chosen: int, grades: frozenset[Judgement]) -> str:
     """Return how many exposures were chosen, and by which grades."""
-    return f"{n_chosen} chosen ({' or '.join(grade.word for grade in Judgement if grade in grades)})"
+    by_grade = " or ".join(grade.word for grade in Judgement if grade in grades)
+    return f"{n_chosen} chosen ({by_grade or 'all that deepen a stack'})"
 
 
 class ChosenFileList(FileList):
@@ -103,8 +106,10 @@ class ChosenFileList(FileList):
     A terminal shows the reason beside the name. A pipe gets only the names, and the reasons go to standard error.
     """
 
-    def add_exposure(self, files: Sequence[str], grade: Judgement, reason: str) -> None:
-        """Print the files of one exposure."""
+    def add_exposure(self, files: Sequence[str], grade: Judgement, reason: str, *, worth: float | None) -> None:
+        """Print the files of one exposure. ``worth`` is the weight of a reject that would deepen its stack."""
+        if worth:
+            reason += f" It is only fainter, and still worth stacking with a weight of {worth:.2g}."
         if grade in KEPT_GRADES or not sys.stdout.isatty():
             for file in files:
                 self.add(file)

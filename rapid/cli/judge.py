@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from payloads.verdict.grades import KEPT_GRADES, Judgement
 from rapid.base.runtime.process_start import with_startup
 from rapid.cli.file_choice import (
-    KEPT_GRADES,
     AsCsv,
     ByTargetOption,
     GradesOption,
@@ -92,7 +92,9 @@ def judge(
     from rapid.system.settings import make_settings
 
     check_options(null, as_csv, as_json, link=link, by_target=by_target)
-    chosen_grades = choose_grades(grades, keep=keep, rejects=rejects) or (KEPT_GRADES if null or link else None)
+    chosen_grades: frozenset[Judgement] | None = choose_grades(grades, keep=keep, rejects=rejects)
+    if not (chosen_grades or by_target):
+        chosen_grades = KEPT_GRADES if null or link else None
     # A pattern such as tonight/* may add other pages to the one that the user has typed after --report.
     pages = [path for path in paths if path.suffix.lower() in {".html", ".htm"} and (report or is_own_output(path))]
     if report_path := pages[-1] if report and pages else None:
@@ -116,8 +118,8 @@ def judge(
             check_fwhm_limit(settings, camera_files.camera)
         output: GradeOutput
         if as_csv or as_json:
-            output = RowOutput(cameras, as_csv=as_csv, sky_only=sky_only, grades=chosen_grades)
-        elif chosen_grades:
+            output = RowOutput(as_csv=as_csv, sky_only=sky_only, grades=chosen_grades)
+        elif chosen_grades is not None:
             output = FileListOutput(null=null, sky_only=sky_only, grades=chosen_grades)
         else:
             output = TableOutput(cameras, file_problems, sky_only=sky_only)
@@ -137,7 +139,7 @@ def judge(
         arranged: dict[str, list[str]] = {}
         for of_camera in judged if by_target else ():
             parent = f"{of_camera[0].name}/" if len(judged) > 1 else ""
-            folders = arrange_judged(*of_camera, grades=chosen_grades or ())
+            folders = arrange_judged(*of_camera, plan=output.plans[of_camera[0].name], grades=chosen_grades or ())
             arranged |= {parent + name: files for name, files in folders.items()}
     output.finish(descriptions)
     if nights:
@@ -187,6 +189,7 @@ def _judge_cameras(
                     camera_files.exposures, settings, callbacks, folder=data_folder, n_workers=n_workers, solves=solves
                 )
             )
+            output.finish_camera(camera_files.camera)
             judged.append((camera_files.camera, output.exposures[n_earlier:], data_folder))
     for note in describe_unsolved(cameras, output.exposures) if solves else ():
         print_note(note)

@@ -8,7 +8,10 @@ from pathlib import Path
 
 from payloads.night.digest import digest_night
 from payloads.night.season import GradedExposure, add_up_season, grade_exposures
+from payloads.night.stacks import StackPlan
 from payloads.night.wording import format_night_title
+from payloads.verdict.grades import Judgement
+from rapid.cli.judge_overrides import Overrides
 from rapid.cli.stack_folders import arrange_for_stacking
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import name_exposure_files
@@ -19,27 +22,28 @@ from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.standalone.judge import JudgedExposure
 
 
-def grade_judged(camera: Camera, judged: Sequence[JudgedExposure]) -> dict[int, list[GradedExposure]]:
+def grade_judged(
+    camera: Camera, judged: Sequence[JudgedExposure], overrides: Overrides | None = None
+) -> dict[int, list[GradedExposure]]:
     """Return the exposures of each night, as `rapid night keep` has them."""
     nights = defaultdict(list)
     for exposure in judged:
         nights[exposure.summary.day_obs].append(exposure.summary)
-    return {day_obs: grade_exposures(Night.of(summaries), camera) for day_obs, summaries in nights.items()}
+
+    grades, reasons = overrides or ({}, {})
+    return {
+        day_obs: grade_exposures(Night(Night.of(summaries).exposures, grades, reasons), camera)
+        for day_obs, summaries in sorted(nights.items())
+    }
 
 
 def arrange_judged(
-    camera: Camera, judged: Sequence[JudgedExposure], folder: Path, *, grades: Collection[str]
+    camera: Camera, judged: Sequence[JudgedExposure], folder: Path, *, plan: StackPlan, grades: Collection[Judgement]
 ) -> dict[str, list[str]]:
     """Return the files of each folder for a stacker. The parameters are those of `describe_nights`."""
-    files = {exposure.summary.exposure: list(map(str, exposure.files)) for exposure in judged}
-    chosen = [
-        exposure
-        for night in grade_judged(camera, judged).values()
-        for exposure in night
-        if exposure.grade.value in grades
-    ]
+    files = defaultdict(list, {exposure.summary.exposure: list(map(str, exposure.files)) for exposure in judged})
     with contextlib.closing(open_results(str(folder / "results.sqlite"))) as results:
-        return arrange_for_stacking(results, camera.name, chosen, lambda exposure_id: files.get(exposure_id, []))
+        return arrange_for_stacking(results, camera.name, plan, grades=grades, find_files=files.__getitem__)
 
 
 def describe_nights(camera: Camera, judged: Sequence[JudgedExposure], folder: Path) -> Iterator[str]:

@@ -12,7 +12,8 @@ from typing import Any
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.measured import as_finite_float
 from payloads.night.exposures import begin_utc, measured_transparency
-from payloads.night.season import may_be_calibration, weigh_exposures
+from payloads.night.season import GradedExposure, may_be_calibration
+from payloads.night.stacks import StackPlan, plan_stacks
 from payloads.night.totals import summarise_reason
 from payloads.night.wording import format_fwhm, format_percent
 from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
@@ -22,14 +23,16 @@ from rapid.cli.file_choice import UNTYPED_NOTE, ChosenFileList, describe_choice,
 from rapid.cli.file_lists import as_operand
 from rapid.cli.judge_cameras import CameraFiles
 from rapid.cli.judge_nights import grade_judged
+from rapid.cli.judge_overrides import find_overrides
 from rapid.cli.output import print_csv, print_json, print_note
+from rapid.definitions.camera.models import Camera
 from rapid.system.standalone.exposures import FileProblem
 from rapid.system.standalone.judge import JudgedExposure
 
 COLUMNS = (
     "file", "grade", "fwhm_arcsec", "fwhm_px", "cause", "action", "cause_kind", "camera", "exposure_id", "begin",
     "image_type", "filter", "exposure_time_s", "n_files", "target", "ellipticity", "transparency", "begin_utc",
-    "effective_time_s", "weight",
+    "effective_time_s", "weight", "adds_depth",
 )  # fmt: skip
 """Columns of the CSV output, and the first fields of the JSON output."""
 
@@ -59,12 +62,14 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
     unchecked_notes = verdict.unchecked_notes if verdict.judgement is Judgement.GOOD else []
     ellipticity, transparency = as_finite_float(summary.metrics.get("psf_e_median")), measured_transparency(summary)
     actions = dict.fromkeys([verdict.advice, *(cause.advice for cause in verdict.further_causes)])
+    is_doubtful = verdict.judgement is Judgement.BAD and may_be_calibration(summary)
+    untyped_note = UNTYPED_NOTE if is_doubtful else ""
     return {
         "file": as_operand(judged_exposure.files[0]),
         "grade": verdict.judgement.value,
         "fwhm_arcsec": round(fwhm_arcsec, 3) if fwhm_arcsec and has_pixel_scale else None,
         "fwhm_px": sigma_px and round(SIGMA_TO_FWHM * sigma_px, 3),
-        "cause": " ".join(filter(None, [verdict.reason, *other_causes, *unchecked_notes])),
+        "cause": " ".join(filter(None, [untyped_note, verdict.reason, *other_causes, *unchecked_notes])),
         "action": " ".join(filter(None, actions)),
         "cause_kind": next((cause.kind.value for cause in verdict.causes_to_correct), None),
         "camera": summary.camera,
@@ -78,8 +83,9 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
         "ellipticity": ellipticity and round(ellipticity, 3),
         "transparency": transparency and round(transparency, 3),
         "begin_utc": start.isoformat(timespec="milliseconds") if (start := begin_utc(summary)) else None,
-        "effective_time_s": None,  # `RowOutput` fills in these two
+        "effective_time_s": None,  # `ChoiceOutput` fills in these three
         "weight": None,
+        "adds_depth": None,
         "files": [as_operand(path) for path in judged_exposure.files],
         "calibs": list(judged_exposure.calibs),
         "calib_choices": [asdict(use) for use in judged_exposure.calib_choices],
@@ -122,7 +128,8 @@ class GradeOutput(ABC):
     Parameters
     ----------
     grades
-        The grades of the exposures to print; None for all of them, and for the files that were not judged too.
+        The grades of the exposures to print; None for all of them, and for the files that were not judged too. If
+        it is empty, the exposures that deepen a stack are printed.
 
     Attributes
     ----------
@@ -130,6 +137,8 @@ class GradeOutput(ABC):
         All that were added, whether they are printed or not.
     chosen_files
         The files of the exposures that are printed.
+    plans
+        The stacks of each camera, by its name.
     """
 
     def __init__(self, *, sky_only: bool | None, grades: frozenset[Judgement] | None = None) -> None:
@@ -137,28 +146,20 @@ class GradeOutput(ABC):
         self.exposures: list[JudgedExposure] = []
         self.problems: list[FileProblem] = []
         self.chosen_files: list[str] = []
+        self.plans: dict[str, StackPlan] = {}
 
     @property
     def has_errors(self) -> bool:
         """Whether a file could not be judged."""
         return any(problem.is_error for problem in self.problems)
 
+    @abstractmethod
     def add_exposure(self, judged_exposure: JudgedExposure, *, has_pixel_scale: bool) -> None:
-        """Print an exposure if it is chosen."""
-        self.exposures.append(judged_exposure)
-        if self._sky_only and not judged_exposure.summary.is_sky:
-            return
-        row = describe_exposure(judged_exposure, has_pixel_scale=has_pixel_scale)
-        is_doubtful = row["grade"] == Judgement.BAD and may_be_calibration(judged_exposure.summary)
-        if is_doubtful:
-            row["cause"] = f"{UNTYPED_NOTE} {row['cause']}"
-        if self._grades is None or (row["grade"] in self._grades and not is_doubtful):
-            self._n_chosen += 1
-            self.chosen_files += row["files"]
-            self._print(row, judged_exposure.verdict)
-            sys.stdout.flush()
-        elif row["grade"] == Judgement.CANNOT_TELL or is_doubtful:
-            self._leave_out(row)
+        """Take an exposure that has its final verdict."""
+
+    def finish_camera(self, camera: Camera) -> None:
+        """Print what had to wait for all exposures of a camera."""
+        del camera
 
     def add_problem(self, problem: FileProblem) -> None:
         """Print a file that was not judged."""
@@ -184,7 +185,7 @@ class GradeOutput(ABC):
             describe_grades(calibrations, "calibration") if calibrations and not self._sky_only else "",
             f"{pluralize(n_skipped, 'file')} skipped" if n_skipped else "",
             f"{pluralize(n_errors, 'file')} could not be judged" if n_errors else "",
-            describe_choice(self._n_chosen, self._grades) if self._grades and self.exposures else "",
+            describe_choice(self._n_chosen, self._grades) if self._grades is not None and self.exposures else "",
         ]
         if self.exposures or len(self.problems) > 1:
             print("; ".join(filter(None, totals)), file=sys.stderr)
@@ -221,6 +222,13 @@ class TableOutput(GradeOutput):
         self._last_problem: object = None
         if exposures:
             self._print_line("File", "Grade", ("FWHM", "Ellip.", "Transp."), "Reason")
+
+    def add_exposure(self, judged_exposure: JudgedExposure, *, has_pixel_scale: bool) -> None:
+        """Print an exposure at once."""
+        self.exposures.append(judged_exposure)
+        if judged_exposure.summary.is_sky or not self._sky_only:
+            self._print(describe_exposure(judged_exposure, has_pixel_scale=has_pixel_scale), judged_exposure.verdict)
+            sys.stdout.flush()
 
     def _format_name(self, path: Path, n_files: int) -> str:
         name = path.relative_to(self._folder) if self._folder in path.parents else path
@@ -264,19 +272,52 @@ class TableOutput(GradeOutput):
             self._print_line(name, grade, numbers, reason, cut=not needs_limit)
 
 
-class RowOutput(GradeOutput):
-    """Prints CSV or JSON at the end, because a weight depends on the target's exposures in all nights."""
+class ChoiceOutput(GradeOutput):
+    """Chooses among a camera's exposures when all are judged, because what one is worth depends on the others."""
 
-    def __init__(
-        self,
-        cameras: Sequence[CameraFiles],
-        *,
-        as_csv: bool,
-        sky_only: bool | None,
-        grades: frozenset[Judgement] | None,
-    ) -> None:
+    def __init__(self, *, sky_only: bool | None, grades: frozenset[Judgement] | None) -> None:
         super().__init__(sky_only=sky_only, grades=grades)
-        self._cameras, self._as_csv = [camera_files.camera for camera_files in cameras], as_csv
+        self._held: list[tuple[JudgedExposure, Row]] = []
+
+    def add_exposure(self, judged_exposure: JudgedExposure, *, has_pixel_scale: bool) -> None:
+        """Hold an exposure back."""
+        self.exposures.append(judged_exposure)
+        if judged_exposure.summary.is_sky or not self._sky_only:
+            self._held.append((judged_exposure, describe_exposure(judged_exposure, has_pixel_scale=has_pixel_scale)))
+
+    def finish_camera(self, camera: Camera) -> None:
+        """Print the chosen exposures. A choice respects the grades that observers have set."""
+        judged = [exposure for exposure, _ in self._held]
+        overrides = None if self._grades is None else find_overrides(judged)
+        nights = grade_judged(camera, judged, overrides)
+        graded = {exposure.exposure_id: exposure for night in nights.values() for exposure in night}
+        plan = self.plans[camera.name] = plan_stacks(graded.values())
+
+        for exposure, row in self._held:
+            self._choose(row, exposure.verdict, graded[exposure.summary.exposure], plan)
+        self._held.clear()
+
+    def _choose(self, row: Row, verdict: Verdict, exposure: GradedExposure, plan: StackPlan) -> None:
+        row["effective_time_s"] = exposure.effective_time_s
+        row["weight"] = plan.weights.get(exposure.exposure_id)
+        row["adds_depth"] = plan.adds_depth(exposure)
+        if exposure.is_overridden:
+            row |= {"grade": exposure.grade.value, "cause": exposure.reason}
+
+        if self._grades is None or plan.is_chosen(exposure, self._grades):
+            self._n_chosen += 1
+            self.chosen_files += row["files"]
+            self._print(row, None if exposure.is_overridden else verdict)
+        elif exposure.grade is Judgement.CANNOT_TELL or exposure.is_doubtful_reject or exposure.is_overridden:
+            self._leave_out(row)
+
+
+class RowOutput(ChoiceOutput):
+    """Prints CSV or JSON."""
+
+    def __init__(self, *, as_csv: bool, sky_only: bool | None, grades: frozenset[Judgement] | None) -> None:
+        super().__init__(sky_only=sky_only, grades=grades)
+        self._as_csv = as_csv
         self._rows: list[Row] = []
 
     def _print(self, row: Row, _verdict: Verdict | None) -> None:
@@ -284,23 +325,14 @@ class RowOutput(GradeOutput):
 
     def finish(self, nights: Sequence[str]) -> None:
         """Print the rows and the totals."""
-        added = {}
-        for camera in self._cameras:
-            judged = [exposure for exposure in self.exposures if exposure.summary.camera == camera.name]
-            graded = [exposure for night in grade_judged(camera, judged).values() for exposure in night]
-            weights = weigh_exposures(graded)
-            for exposure in graded:
-                numbers = {"effective_time_s": exposure.effective_time_s, "weight": weights.get(exposure.exposure_id)}
-                added[camera.name, exposure.exposure_id] = numbers
-        rows = [row | added.get((row["camera"], row["exposure_id"]), {}) for row in self._rows]
         if self._as_csv:
-            print_csv(COLUMNS, rows)
+            print_csv(COLUMNS, self._rows)
         else:
-            print_json(rows)
+            print_json(self._rows)
         super().finish(nights)
 
 
-class FileListOutput(GradeOutput):
+class FileListOutput(ChoiceOutput):
     """Prints the exact names of the chosen files, as `rapid night keep` does."""
 
     def __init__(self, *, null: bool, sky_only: bool | None, grades: frozenset[Judgement]) -> None:
@@ -313,6 +345,6 @@ class FileListOutput(GradeOutput):
         return super().has_errors or not self._file_list.is_complete
 
     def _print(self, row: Row, verdict: Verdict | None) -> None:
-        self._file_list.add_exposure(
-            row["files"], Judgement(row["grade"]), summarise_reason(verdict) if verdict else ""
-        )
+        reason = summarise_reason(verdict) if verdict else row["cause"]
+        worth = row["weight"] if row["adds_depth"] else None
+        self._file_list.add_exposure(row["files"], Judgement(row["grade"]), reason, worth=worth)

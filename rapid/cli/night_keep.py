@@ -6,10 +6,9 @@ from typing import Annotated
 
 import typer
 
-from payloads.verdict.grades import Judgement
+from payloads.verdict.grades import KEPT_GRADES
 from rapid.base.text.plurals import pluralize
 from rapid.cli.file_choice import (
-    KEPT_GRADES,
     UNTYPED_NOTE,
     AsCsv,
     ByTargetOption,
@@ -33,7 +32,7 @@ from rapid.cli.stores import ReadableStores
 
 CSV_COLUMNS = (
     "file", "grade", "cause", "exposure_id", "filter", "target", "exposure_time_s", "fwhm_arcsec", "fwhm_px",
-    "transparency", "effective_time_s", "weight",
+    "transparency", "effective_time_s", "weight", "adds_depth",
 )  # fmt: skip
 
 MAX_SHOWN = 10
@@ -67,14 +66,16 @@ def keep(
 
     Example: rapid night keep all --target M13 --link keepers --by-target
     """
-    from payloads.night.season import weigh_exposures
+    from payloads.night.stacks import plan_stacks
     from payloads.night.targets import is_of_target
     from rapid.cli.night_settling import warn_of_unprocessed
     from rapid.cli.raw_search import open_locator
     from rapid.cli.stack_folders import arrange_for_stacking
 
     check_options(null, as_csv, as_json, link=link, by_target=by_target)
-    chosen_grades = choose_grades(grades, keep=keepers, rejects=rejects) or KEPT_GRADES
+    chosen_grades = choose_grades(grades, keep=keepers, rejects=rejects)
+    if not by_target:
+        chosen_grades = chosen_grades or KEPT_GRADES
     selection = read_nights(stores, day_obs, target=target)
     nights = grade_nights(stores, selection, target=target)
     warn_of_unprocessed(stores, selection)
@@ -84,13 +85,9 @@ def keep(
         for exposure in of_night.exposures
         if (target is None or is_of_target(exposure, target) if exposure.is_sky else not sky_only)
     ]
-    graded = [exposure for exposure in exposures if exposure.grade in chosen_grades]
-    doubtful = [
-        exposure
-        for exposure in graded
-        if exposure.may_be_calibration and exposure.grade is Judgement.BAD and not exposure.is_overridden
-    ]
-    chosen = [exposure for exposure in graded if exposure not in doubtful]
+    plan = plan_stacks(exposures)
+    doubtful = [exposure for exposure in exposures if exposure.is_doubtful_reject and exposure.grade in chosen_grades]
+    chosen = [exposure for exposure in exposures if plan.is_chosen(exposure, chosen_grades)]
     locator = open_locator(stores, archives or ())
     missing: dict[int, list[str]] = {}
 
@@ -102,10 +99,13 @@ def keep(
 
     files = {exposure.exposure_id: find_files(exposure.exposure_id) for exposure in chosen}
     if link is not None and by_target:
-        link_files(arrange_for_stacking(stores.results, stores.camera.name, chosen, find_files), link)
+        folders = arrange_for_stacking(
+            stores.results, stores.camera.name, plan, grades=chosen_grades, find_files=find_files
+        )
+        link_files(folders, link)
     elif link is not None:
         link_files([file for exposure_files in files.values() for file in exposure_files], link)
-    file_list, weights = ChosenFileList(null=null), weigh_exposures(exposures)
+    file_list = ChosenFileList(null=null)
     fwhm_column = "fwhm_arcsec" if stores.camera.has_pixel_scale else "fwhm_px"
     rows = (
         exposure.model_dump(mode="json")
@@ -113,8 +113,9 @@ def keep(
             "object_name": exposure.target,
             "is_regraded": exposure.is_regraded,
             "effective_time_s": exposure.effective_time_s,
+            "adds_depth": plan.adds_depth(exposure),
         }
-        | {"weight": weights.get(exposure.exposure_id), fwhm_column: exposure.fwhm and round(exposure.fwhm, 3)}
+        | {"weight": plan.weights.get(exposure.exposure_id), fwhm_column: exposure.fwhm and round(exposure.fwhm, 3)}
         | {"files": files[exposure.exposure_id], "missing_files": missing[exposure.exposure_id]}
         for exposure in chosen
     )
@@ -125,7 +126,8 @@ def keep(
         print_csv(CSV_COLUMNS, (row | {"file": file} for row in renamed for file in row["files"] or [""]))
     else:
         for exposure in chosen:
-            file_list.add_exposure(files[exposure.exposure_id], exposure.grade, exposure.reason)
+            worth = plan.useful_rejects.get(exposure.exposure_id)
+            file_list.add_exposure(files[exposure.exposure_id], exposure.grade, exposure.reason, worth=worth)
     regraded = [exposure for exposure in exposures if exposure.is_regraded]
     notes = [
         f"{exposure.name} is {exposure.grade.word} with hindsight, and was {exposure.grade_at_the_time.word} at the time"

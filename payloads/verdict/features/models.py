@@ -29,6 +29,9 @@ MIN_SKY_TO_NOISE = 3.0
 SIMILAR_TIME_RATIO = 2.0
 """Maximum ratio of two exposure times that count as similar."""
 
+SAME_FIELD_FRACTION = 0.4
+"""Maximum offset between exposures of one field, as a fraction of its shorter side. Panels of a mosaic have more."""
+
 MAX_ASYMMETRY = 0.055
 """Maximum `Psf.asymmetry` of ordinary stars. LSSTCam's have up to 0.04, and those that people reject 0.07 to 0.2."""
 
@@ -366,7 +369,7 @@ class ExposureSetup(StoredRecord):
     @property
     def pointing_tolerance_deg(self) -> float:
         """The maximum offset between exposures of one field."""
-        return 0.4 * self.field_arcsec / 3600.0
+        return SAME_FIELD_FRACTION * self.field_arcsec / 3600.0
 
 
 class Vignetting(StrEnum):

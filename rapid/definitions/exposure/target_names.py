@@ -4,7 +4,7 @@ import re
 import unicodedata
 from functools import lru_cache
 
-_WORD = re.compile(r"(?P<letters>[^\W\d_]+)|0*(?P<number>\d+(?:\.\d+)?)|(?P<sign>\+)")
+_WORD = re.compile(r"(?P<letters>[^\W\d_]+)|0*(?P<number>\d+(?:\.\d+)?)|(?P<sign>\+|(?<=\d[ _,])-(?=\d))")
 
 
 @lru_cache(maxsize=4096)
@@ -12,8 +12,8 @@ def normalise_target(name: str | None) -> str:
     """Return a key that is equal for all spellings of a target's name; it is empty if there is no name.
 
     Case, blanks, punctuation and leading zeros do not count. Two numbers stay apart, and a plus sign counts, because it
-    tells a northern declination from a southern one. Different names of one object, such as M 31 and NGC 224, stay
-    different.
+    tells a northern declination from a southern one. So does the minus sign of a second number, as in the panel
+    "Veil 0 -1". Different names of one object, such as M 31 and NGC 224, stay different.
 
     Examples
     --------
@@ -24,6 +24,6 @@ def normalise_target(name: str | None) -> str:
     """
     key = ""
     for word in _WORD.finditer(unicodedata.normalize("NFKC", name or "").casefold()):
-        separator = "-" if word["number"] and key[-1:].isdigit() else ""
+        separator = "-" if (word["number"] or word["sign"] == "-") and key[-1:].isdigit() else ""
         key += separator + (word["letters"] or word["number"] or word["sign"])
     return re.sub(r"^messier(?=\d)", "m", key)

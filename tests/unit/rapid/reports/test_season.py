@@ -7,7 +7,7 @@ import json
 import pytest
 from typer.testing import CliRunner
 
-from payloads.night.season import weigh_exposures
+from payloads.night.stacks import plan_stacks
 from rapid.cli import app
 from rapid.errors import NotFoundError
 from rapid.judging.verdicts import judge_summary
@@ -63,7 +63,7 @@ def test_a_whole_night_of_poor_seeing_gets_lower_weights(results, tmp_path):
 def test_a_night_with_four_times_the_sky_variance_gets_a_quarter_of_the_weight(results):
     clear = graded_exposures(results, CAMERA, FIRST)[0]
     nights = [clear.model_copy(update={"exposure_id": n, "sky_variance": 10.0 * n}) for n in (1, 4)]
-    assert weigh_exposures(nights) == pytest.approx({1: 1.0, 4: 0.25}, abs=0.01)
+    assert plan_stacks(nights).weights == pytest.approx({1: 1.0, 4: 0.25}, abs=0.01)
 
 
 @pytest.mark.parametrize(("arguments", "known"), [("--target M31", "M92"), ("20250101..20250301", "20261122")])

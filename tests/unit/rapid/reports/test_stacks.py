@@ -1,0 +1,76 @@
+"""A stack has one field, filter and binning, and every exposure that adds depth without damage."""
+
+import contextlib
+import json
+
+import pytest
+from typer.testing import CliRunner
+
+from payloads.night.stacks import plan_stacks
+from rapid.cli import app
+from rapid.cli.file_choice import ChosenFileList
+from rapid.cli.stack_folders import name_stacks
+from rapid.cli.stack_notes import describe_stacks
+from rapid.reports.keepers import graded_exposures
+from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.store import open_results
+from tests.unit.rapid.reports.test_season import FIRST, expose
+from tests.unit.rapid.stores.nightlog.test_hindsight import BAD, CAMERA, NOW, run_night
+
+
+@pytest.fixture(scope="module")
+def data(tmp_path_factory):
+    """Three clear exposures; then haze, thick cloud, haze with wide stars, and haze that the observer has rejected."""
+    folder = tmp_path_factory.mktemp("data")
+    conditions = [(0.0, 1.0)] * 3 + [(0.6, 1.0), (2.2, 1.0), (0.6, 2.6), (0.6, 1.0)]
+    with contextlib.closing(open_results(str(folder / "results.sqlite"))) as results:
+        for seq_num, (loss_mag, fwhm) in enumerate(conditions, 1):
+            expose(results, FIRST, seq_num, "M 13", loss_mag=loss_mag, fwhm_arcsec=fwhm)
+        NightLog(results.engine).grade(CAMERA, {FIRST * 100_000 + 7: BAD}, BAD, author="observer", now=NOW)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def keeper(data):
+    with contextlib.closing(open_results(str(data / "results.sqlite"))) as results:
+        exposure = graded_exposures(results, CAMERA, FIRST)[0]
+    return exposure.model_copy(update={"physical_filter": "r", "ra_deg": 0.01, "dec_deg": 30.0})
+
+
+def test_only_a_reject_that_is_merely_fainter_adds_depth(data):
+    rejects = json.loads(run_night(data, "keep", "--rejects", "--json").stdout)
+    assert [row["adds_depth"] for row in rejects] == [True, False, False, False]
+
+
+def test_the_list_of_rejects_says_which_have_worth(capfd):
+    ChosenFileList(null=False).add_exposure(["a.fits"], BAD, "Cloud.", worth=0.33)
+    assert "still worth stacking with a weight of 0.33" in capfd.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "folders", "note"),
+    [
+        ({}, {"ra_deg": 359.99}, ["m13/r"], ""),
+        ({}, {"ra_deg": None}, ["m13/r"], ""),
+        ({}, {"readout_mode": "gain200"}, ["m13/r"], ""),
+        ({}, {"dec_deg": 30.1}, ["m13_field1/r", "m13_field2/r"], "different positions"),
+        ({}, {"readout_mode": "bin2x2"}, ["m13/r", "m13/r_bin2x2"], "binning"),
+        ({}, {"physical_filter": "R"}, ["m13/r", "m13/R"], "filters may differ"),
+        ({"physical_filter": "r'"}, {"physical_filter": "r*"}, ["m13/r_", "m13/r__"], "filters may differ"),
+        ({"physical_filter": "OIII"}, {"physical_filter": "O-iii"}, ["m13/OIII"], "'OIII' and 'O-iii' count as one"),
+        ({"target": "Veil 0 1"}, {"target": "Veil 0 -1"}, ["veil0-1/r", "veil0--1/r"], "different names"),
+        ({}, {"is_for_focus": True, "target": "sweep"}, ["m13/r"], "focus sweeps"),
+    ],
+)
+def test_what_is_merged_or_kept_apart_is_named(keeper, first, second, folders, note):
+    plan = plan_stacks([keeper.model_copy(update=first), keeper.model_copy(update=second | {"exposure_id": 2})])
+    lights = plan.choose_lights()
+    names = name_stacks(lights)
+    assert list(names.values()) == folders
+    assert [note in text for text in describe_stacks(plan, lights, names)] == [True] * bool(note)
+
+
+@pytest.mark.parametrize("line", ["night keep --target M13 --target=M92", "judge raws --link a --link b"])
+def test_an_option_with_one_value_is_refused_twice(line):
+    result = CliRunner().invoke(app, line.split())
+    assert (result.exit_code, "give it only once" in result.output) == (2, True)
