@@ -41,6 +41,7 @@ from rapid.reports.report import night_report
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import load_and_register_camera
+from rapid.system.camera_definitions import save_definition
 from rapid.system.preparation import WorkerStartup
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
@@ -195,6 +196,7 @@ class Demo:
         settings = make_settings(
             camera=camera.name, raws=str((folder / "raws").absolute()), data=folder / "data", port=port
         )
+        save_definition(settings.data, camera.name)  # Commands that are given the demo's data folder need it.
         self._token = "" if settings.token else secrets.token_urlsafe(12)
         changes = {"token": settings.token or SecretStr(self._token)}
         # The built-in night has no donuts, so no wavefront worker is started, which saves memory.

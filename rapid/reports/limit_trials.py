@@ -30,6 +30,16 @@ GENEROUS_LIMITS = {
 TRIAL_SOURCE = "a trial"
 MIN_OVERRIDES = 3
 """Number of overrides from which a limit is suggested. One or two are the worst in some quantity by chance."""
+MIN_CONTRASTS = {
+    LimitedQuantity.IMAGE_QUALITY: 1.1,
+    LimitedQuantity.ELLIPTICITY: 1.5,
+    LimitedQuantity.TRANSPARENCY: 1.1,
+    LimitedQuantity.SKY: 1.5,
+}
+"""Factor by which rejects must be worse than the other exposures, for a quantity to be what the observer has seen.
+
+Anything that drifts sets a night's last exposures apart, and so tight a limit would reject most of another night.
+"""
 
 ChecksByExposure = Mapping[int, Check]
 
@@ -90,6 +100,12 @@ def suggest_limit(
         mildest = min(badness[exposure_id] for exposure_id in unwanted)
         if (nearest := max((value for value in badness.values() if value < mildest), default=None)) is None:
             continue
+
+        of_rejects = statistics.median(badness[exposure_id] for exposure_id in unwanted)
+        of_others = statistics.median(value for value in badness.values() if value < mildest)
+        if max(of_rejects / of_others, of_others / of_rejects) < MIN_CONTRASTS[quantity]:
+            continue
+
         trial = try_limit(quantity, abs(_round_between(nearest, mildest)), of_quantity, grades)
         is_selective = mildest > statistics.median(badness.values()) or 2 * len(unwanted) > len(trial.rejected)
         if is_selective and not trial.n_kept and (trial.limit <= 1.0 or not quantity.is_fraction):

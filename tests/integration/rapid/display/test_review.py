@@ -27,9 +27,11 @@ FWHMS = (1.0, 1.02, 1.04, 1.01, 1.03, 1.05, 1.0, 1.02, 1.2, 1.22, 1.24, 1.26)
 """The last four are soft, but within the packaged limit."""
 
 
-def expose(stage, seq_num, fwhm):
+def expose(stage, seq_num, fwhm, dimming=0.0, **setup):
     summary = write_summary(stage, seq_num, metrics={"psf_fwhm_arcsec_median": fwhm})
-    features = make_features(seq_num, fwhm=fwhm, setup={"camera": "LATISS", "pixel_arcsec": 0.1})
+    features = make_features(
+        seq_num, fwhm=fwhm, dimming=dimming, setup={"camera": "LATISS", "pixel_arcsec": 0.1} | setup
+    )
     features = features.model_copy(update={"exposure_id": summary.exposure, "day_obs": DAY_OBS})
     verdict = judge_summary(summary, stage.results, features=features)
     stage.results.add_to_summary(summary, verdict=verdict)
@@ -100,6 +102,35 @@ def test_keys_grade_and_undo_and_a_suggested_limit_applies_only_when_accepted(op
     page.get_by_role("button", name="Remove").click()
     expect(page.locator("#limit-suggestion")).to_be_visible()
     assert expose(stage, 14, 1.21).judgement == "good"
+
+
+@pytest.mark.browser
+def test_a_key_grades_the_outlined_star_and_undo_outlasts_the_page(open_page, stage, url):
+    page = open_page(f"{url}/night/{DAY_OBS}?view=stars#token={TOKEN}", width=1366, height=768)
+    expect(page.locator("#count")).to_have_text("12")
+    page.locator(".star-card button").nth(1).click()
+    for key in ("ArrowRight", "b", "x", "ArrowRight", "ArrowRight", "x", "u"):
+        page.keyboard.press(key)
+    expect(page.locator("#review output")).to_have_text("2 exposures graded Usable")
+    assert read_grades(stage) == {10: "bad", 9: "usable", 7: "usable"}
+
+    page.reload()
+    page.get_by_role("button", name="Undo").click()
+    expect(page.locator("#review output")).to_have_text("Undone: 2 exposures graded Usable")
+    assert read_grades(stage) == {10: "bad"}
+
+
+@pytest.mark.browser
+def test_a_phone_shows_cloud_the_limited_fwhm_and_the_whole_season(open_page, stage, url):
+    expose(stage, 13, 1.2, dimming=0.75, zenith_factor=0.8)
+    page = open_page(f"{url}/night/{DAY_OBS}?view=stars", width=390, height=760)
+    card = page.locator(f".star-card[data-id='{FIRST + 13}']")
+    expect(card.locator("button")).to_have_attribute("data-light", "50 % light")
+    page.locator("#limit-open").click()
+    expect(card.locator(".mark")).to_have_text("0.96″ zenith")
+    page.locator("#nights summary").click()
+    expect(page.locator("#season table")).to_be_in_viewport(ratio=1)
+    page.screenshot(path="/tmp/v/a.png", full_page=True)
 
 
 @pytest.mark.browser

@@ -55,6 +55,10 @@ const limits = new LimitBar(data.day_obs, {
   findLimit,
   onTrial: () => {
     timeline.showTrial(limits.trial && { ...limits.trial, rejected: limits.rejected });
+    if (visible().length !== $("#table thead tr")?.children.length) {
+      drawHead();
+      drawn = new Map();
+    }
     paint();
   },
 });
@@ -96,7 +100,8 @@ function remember() {
 // ---- table ----------------------------------------------------------------------------------------
 
 function visible() {
-  return chosen.map((key) => columns.find((column) => column.key === key)).filter(Boolean);
+  const keys = chosen.flatMap((key) => (limits.isOnFwhm && key === "psf_fwhm_arcsec_median" ? [key, "psf_fwhm_zenith_arcsec_median"] : key));
+  return [...new Set(keys)].map((key) => columns.find((column) => column.key === key)).filter(Boolean);
 }
 
 function drawHead() {
@@ -180,7 +185,7 @@ function paint() {
   painting = true;
   requestAnimationFrame(() => {
     painting = false;
-    grid.paint(limits.rejected);
+    grid.paint(limits);
     const box = $("#scroll");
     const first = Math.max(0, Math.floor(box.scrollTop / ROW_PX) - MARGIN);
     const last = Math.min(shown.length, Math.ceil((box.scrollTop + box.clientHeight) / ROW_PX) + MARGIN);

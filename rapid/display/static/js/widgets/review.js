@@ -34,6 +34,18 @@ function isLike(row, model) {
   return isSameSetup && (fwhmOf(row) ?? 0) >= (fwhmOf(model) ?? 0);
 }
 
+/**
+ * Return what this tab can still undo in a night, after it has shown other pages.
+ * @param {string} key
+ */
+function recallUndo(key) {
+  try {
+    return JSON.parse(sessionStorage.getItem(key) ?? "[]");
+  } catch {
+    return [];
+  }
+}
+
 export class Review {
   /** @type {ExposureRow[]} The exposures that pass the filters, in their order. */ rows = [];
   /** @type {Set<number>} */ selected = new Set();
@@ -42,6 +54,7 @@ export class Review {
   /** Changes are sent one after the other, so that fast keys keep their order. */ sending = Promise.resolve();
   /** The number of changes that the display has not confirmed yet. */ nSending = 0;
   /** @type {Map<number, string>} The names of the exposures whose last grade could not be saved. */ failed = new Map();
+  /** Whether the selection is being collected with X, so that it stays while the cursor moves. */ isCollecting = false;
   outcome = "";
 
   /**
@@ -50,6 +63,8 @@ export class Review {
    */
   constructor(dayObs, listeners) {
     this.url = `/api/nights/${dayObs}`;
+    this.undoKey = `rapid.undo.${location.pathname.split("/night")[0]}.${dayObs}`;
+    this.done = recallUndo(this.undoKey);
     this.listeners = listeners;
     this.bar = find("#review");
     /** @type {Record<string, () => void>} */
@@ -57,7 +72,10 @@ export class Review {
       g: () => this.grade("good"),
       u: () => this.grade("usable"),
       b: () => this.grade("bad"),
-      x: () => this.cursor && this.pick(this.cursor),
+      x: () => {
+        this.isCollecting = true;
+        if (this.cursor) this.pick(this.cursor);
+      },
       a: () => this.select(this.selected.size ? [] : this.rows),
       "=": () => this.selectLike(),
       z: () => this.undo(),
@@ -90,6 +108,7 @@ export class Review {
   /** @param {ExposureRow[]} rows */
   select(rows) {
     this.selected = new Set(rows.filter((row) => row.is_sky).map((row) => row.exposure_id));
+    if (!this.selected.size) this.isCollecting = false;
     this.update();
   }
 
@@ -116,6 +135,7 @@ export class Review {
     const next = this.rows[this.position < 0 ? 0 : Math.min(Math.max(this.position + by, 0), this.rows.length - 1)];
     if (!next) return;
     if (isRange) this.pick(next.exposure_id, true);
+    else if (!this.isCollecting) this.selected.clear();
     this.cursor = next.exposure_id;
     this.update();
     this.listeners.onMove();
@@ -162,9 +182,18 @@ export class Review {
     this.sending = this.sending.then(async () => {
       this.outcome = await request().catch((error) => `✕ Not saved: ${errorMessage(error)}`);
       this.nSending -= 1;
+      this.rememberUndo();
       this.update();
       this.listeners.onGrade();
     });
+  }
+
+  rememberUndo() {
+    try {
+      sessionStorage.setItem(this.undoKey, JSON.stringify(this.done));
+    } catch {
+      // Without storage, undo lasts as long as the page.
+    }
   }
 
   /** What is selected or was done last, and what is not saved. */

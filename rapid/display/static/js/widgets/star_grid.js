@@ -11,6 +11,31 @@ import { drawStamp } from "./star_stamps.js";
 /** @import { ExposureRow } from "../shared/types.js" */
 /** @import { Review } from "./review.js" */
 
+/** Transparency below which a card gives the number. */
+const MIN_CLEAR = 0.9;
+/** Brightness of the faintest star, so that its shape can still be seen. */
+const MIN_BRIGHTNESS = 0.3;
+
+/**
+ * Dim a star by the light that it has lost. Its cutout is scaled to its peak, and would look perfect through cloud.
+ * @param {HTMLElement} button
+ * @param {ExposureRow} row
+ */
+function showTransparency(button, row) {
+  const transparency = Math.min(row.checks.transparency?.value ?? 1, 1);
+  button.style.setProperty("--light", String(Math.max(transparency, MIN_BRIGHTNESS)));
+  button.dataset.light = transparency < MIN_CLEAR ? `${Math.round(100 * transparency)} % light` : "";
+}
+
+/**
+ * @param {ExposureRow} row
+ * @param {boolean} atZenith
+ */
+function describeFwhm(row, atZenith) {
+  const checked = row.checks.image_quality?.value;
+  return atZenith && checked ? `${formatSize(checked)} zenith` : formatSize(fwhmOf(row));
+}
+
 export class StarGrid {
   /** @type {Map<number, HTMLElement>} */ cards = new Map();
   /** @type {Set<Element>} The cards in view that still lack their star. */ waiting = new Set();
@@ -37,8 +62,8 @@ export class StarGrid {
     return getComputedStyle(this.box).gridTemplateColumns.split(" ").length;
   }
 
-  /** @param {Set<number>} rejected The exposures that the limit on trial would reject. */
-  paint(rejected) {
+  /** @param {{rejected: Set<number>, isOnFwhm: boolean}} limits The observers' limits, and the one on trial. */
+  paint({ rejected, isOnFwhm }) {
     if (this.box.hidden) return;
     const { rows, selected, cursor } = this.review;
     const sizes = rows.flatMap((row) => fwhmOf(row) ?? []).sort((a, b) => a - b);
@@ -53,7 +78,8 @@ export class StarGrid {
       card.toggleAttribute("data-rejected", rejected.has(row.exposure_id));
       button.setAttribute("aria-pressed", String(selected.has(row.exposure_id)));
       button.setAttribute("aria-label", `Select ${row.short_name}, ${word}`);
-      setText(caption, row.is_sky ? formatSize(fwhmOf(row)) : "");
+      setText(caption, row.is_sky ? describeFwhm(row, isOnFwhm) : "");
+      showTransparency(button, row);
       if (row.is_sky && !isImported(row) && String(row.version) !== (card.dataset.version ?? "0")) {
         card.dataset.version = String(row.version);
         this.observer.observe(card);
