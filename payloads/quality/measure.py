@@ -19,9 +19,9 @@ from payloads.quality.sky import (
 )
 from payloads.quality.source_search import search_sources
 from payloads.quality.spikes import is_narrow, repair_warm_pixels
-from payloads.quality.star_evidence import MIN_LOCUS_STARS, StarEvidence
+from payloads.quality.star_evidence import MAX_ROUGH_STAR_PX, MIN_LOCUS_STARS, StarEvidence
 from payloads.quality.star_search import MIN_SIGMA_PX, StarSearch
-from payloads.quality.stars import UNDERSAMPLED_PX, Stars, measure_moments
+from payloads.quality.stars import MIN_NARROW_SIZE, UNDERSAMPLED_PX, Stars, measure_moments
 from payloads.quantiles import median
 from payloads.small_blocks import SmallBlocks
 
@@ -110,7 +110,20 @@ def _search_under_warm_pixels(search: StarSearch, settings: QualitySettings) -> 
     threshold_sigma = WARM_THRESHOLD_RATIO * settings.detection_sigma
     found = search_sources(image, search.mask, factor=sky.bin_factor, threshold_sigma=threshold_sigma)
     sources = merge_fragments(found.sources, found.morphology, block_px=sky.bin_factor)
-    return replace(search, image=found.image, sky=found.sky, sources=sources), found.morphology
+
+    # What the repair leaves of a cluster of warm pixels looks like a narrow star.
+    min_minor_px = MAX_ROUGH_STAR_PX / SIGMA_TO_FWHM
+    deeper = replace(search, image=found.image, sky=found.sky, sources=sources, min_minor_px=min_minor_px)
+    return deeper, found.morphology
+
+
+def _are_better(stars: Stars, earlier: Stars) -> bool:
+    """Return whether a search has found more stars, or as many that show the earlier ones to be galaxies."""
+    sizes = stars.sigma_px[stars.is_psf]
+    earlier_sizes = earlier.sigma_px[earlier.is_psf]
+    if len(sizes) == len(earlier_sizes) > 0:
+        return median(sizes) < MIN_NARROW_SIZE * median(earlier_sizes)
+    return len(sizes) > len(earlier_sizes)
 
 
 def _explain_missing_psf(stars: Stars, evidence: StarEvidence) -> str:
@@ -199,14 +212,15 @@ def measure_quality(
     stars, stamp_half_px = search.run(morphology)
     # Strips need no repair: if they have too few stars, the payload measures the full image instead.
     if np.count_nonzero(stars.is_psf) < settings.min_psf_stars and strip_height is None:
-        clean_search, clean_morphology = search.repaired(), morphology
+        repaired = search.repaired()
+        retries = [(repaired, morphology)]
         if has_many_spikes:
-            clean_search, clean_morphology = _search_under_warm_pixels(clean_search, settings)
-        clean_stars, clean_stamp_half_px = clean_search.run(clean_morphology)
-        n_gained = np.count_nonzero(clean_stars.is_psf) - np.count_nonzero(stars.is_psf)
-        if n_gained > 0 or (n_gained == 0 and has_many_spikes):
-            stars, stamp_half_px = clean_stars, clean_stamp_half_px
-            image, mask = clean_search.image, clean_search.mask
+            retries.append(_search_under_warm_pixels(repaired, settings))
+        for retry, shapes in retries:
+            clean_stars, clean_stamp_half_px = retry.run(shapes)
+            if _are_better(clean_stars, stars):
+                stars, stamp_half_px = clean_stars, clean_stamp_half_px
+                image, mask = retry.image, retry.mask
     is_undersampled = 0.0 < morphology.minor_px < UNDERSAMPLED_PX and not has_many_spikes
     if is_undersampled and np.count_nonzero(stars.is_psf) < settings.min_psf_stars:
         smooth_stars, smooth_stamp_half_px = search.smoothed().run(morphology)

@@ -225,8 +225,8 @@ class CauseKind(StrEnum):
                          "If the next exposure is elongated too, check guiding and wind."),
          "persistent": Message("Elongated stars: axis ratio {ratio:.2f}, from tracking or wind",
                                "Check guiding and wind, or take shorter exposures."),
-         "oval": Message("Elongated stars: axis ratio {ratio:.2f}. They are also wide and flat, so this may be defocus",
-                         "If the next exposure is the same, run a focus sweep. Then check guiding and wind."),
+         "oval": Message("Elongated stars: axis ratio {ratio:.2f}, and also wide and flat, from tracking, wind or focus",
+                         "Take a short exposure. If its stars are round, check guiding and wind; if not, run a focus sweep."),
          "constant": Message("Elongated stars: axis ratio {ratio:.2f} at any exposure time, from focus, optics or vibration",
                              "Run a focus sweep. If the stars stay elongated, check the collimation and the wind."),
          "unconfirmed": Message("Elongated source: axis ratio {ratio:.2f}. With so few sources, it may be a galaxy or a cosmic "

@@ -117,7 +117,7 @@ def find_elongation(signals: Signals) -> Finding | None:
     is_persistent = signals.blur.is_elongation_persistent(is_significant=finding.is_significant)
     if is_persistent and signals.blur.is_elongation_constant:
         return finding.as_variant("constant")
-    if signals.blur.is_wide_and_flat:
+    if finding.is_significant and signals.blur.is_wide_and_flat:
         return finding.as_variant("oval")
     if is_persistent:
         return finding.as_variant("persistent")

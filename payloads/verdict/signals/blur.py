@@ -206,6 +206,9 @@ class BlurSignals:
         if psf is None or psf.kurtosis is None or psf.ellipticity is None or self.is_fitted:
             return False
 
+        if self._focus.is_steady or self._focus.is_declared:  # All stars of such a series are wide and flat.
+            return False
+
         short_axis = self.fwhm / math.sqrt(axis_ratio(psf.ellipticity.value))
         is_wide = short_axis > MIN_OVAL_WIDTH_RATIO * self._read_usual(BaselineQuantity.LOG_REMAINDER)
         return is_wide and psf.kurtosis.value + psf.kurtosis.error < GAUSSIAN_KURTOSIS

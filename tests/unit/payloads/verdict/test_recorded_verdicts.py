@@ -22,6 +22,7 @@ from rapid.cli import app
 from rapid.stores.results.store import open_results
 from tests.support.judged_series import judge_series
 from tests.support.paths import ROOT, SHARED
+from tests.unit.payloads.verdict.test_separating_evidence import SERIES
 
 FOLDER = ROOT / "tests" / "data" / "recorded_verdicts"
 GROUPS = ("real_frames", "injected_faults", "mosaics", "made_up")
@@ -107,6 +108,7 @@ def test_every_message_is_recorded_unless_its_cause_has_a_test_file():
     )
     kinds = [kind for kind in CauseKind if not Path(__file__).with_name(f"test_{kind}.py").exists()]
     messages = {(kind.value, variant) for kind in kinds for variant in kind.spec.messages}
+    messages -= {tuple(name.split(".")) for name in SERIES}
     assert messages - {(cause["kind"], cause["variant"]) for cause in causes} == set()
 
 
