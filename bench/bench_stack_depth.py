@@ -1,9 +1,9 @@
 """Measure how deep a stack gets with the frames and weights of `rapid judge --by-target`.
 
-Each folder has the lights of one field and filter. Without a folder, a project is simulated: a night of haze, one of
+In each folder, the target with the most frames is used. Without a folder, a project is simulated: a night of haze, one of
 moonlight and one of poor seeing. The flux, width and noise of each frame are measured with sep, and not by us. The gains
 are those of the signal-to-noise ratio of faint stars over a plain mean of all frames [mag], and count only random noise.
-The optimum is that of any weighted mean of all frames in which sep recognises the field, even damaged ones.
+The optimum is that of any weighted mean: of all frames, and of those that are not Bad for the shape of their stars.
 
 With --siril, the manual's script also stacks the frames, and its results are measured in the same way.
 """
@@ -11,20 +11,23 @@ With --siril, the manual's script also stacks the frames, and its results are me
 import argparse
 import csv
 import io
+import statistics
 import subprocess
 import sys
 import tempfile
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+import cv2
 import numpy as np
 import sep
 from astropy.io import fits
-from scipy.ndimage import gaussian_filter, median_filter
+from scipy.ndimage import gaussian_filter
 from scipy.spatial import KDTree
 
 sys.path.insert(0, str(Path(__file__).parent.parent))
 
+from payloads.verdict.causes import SHAPE_GROUPS, CauseKind
 from tests.support.siril import stack_with_siril
 
 NIGHTS = {"haze": (0, 0.62, 360.0, 2.8), "moon": (12, 1.0, 1800.0, 2.8), "seeing": (24, 1.0, 360.0, 4.2)}
@@ -33,6 +36,7 @@ HEADER = {
     "INSTRUME": "Small", "IMAGETYP": "LIGHT", "OBJECT": "M 13", "EXPTIME": 120.0, "FILTER": "r", "AIRMASS": 1.15,
     "EGAIN": 1.0, "RA": 250.4, "DEC": 36.5, "XPIXSZ": 9.0, "FOCALLEN": 2000.0,
 }  # fmt: skip
+SHAPE_CAUSES = {kind.value for kind in CauseKind if kind.spec.group in SHAPE_GROUPS}
 N_STARS, MIN_MATCHES, MATCH_PX = 40, 4, 3.0
 
 
@@ -57,7 +61,7 @@ def measure_stars(path: Path) -> tuple[np.ndarray, float]:
     background = sep.Background(image)
     image -= background.back()
     sep.set_extract_pixstack(image.size)
-    found = sep.extract(median_filter(image, 3), 3.0 * background.globalrms, deblend_cont=1.0)
+    found = sep.extract(cv2.medianBlur(image.astype(np.float32), 3), 3.0 * background.globalrms, deblend_cont=1.0)
     found = np.sort(found, order="flux")[::-1][:N_STARS]
     if len(found) == 0:
         return np.zeros((0, 4)), background.globalrms
@@ -88,7 +92,9 @@ def measure_frames(paths: list[Path]) -> tuple[np.ndarray, np.ndarray, np.ndarra
     return flux, width, np.array([noise for _, noise in measured])
 
 
-def predict_gains(paths: list[Path], weights: np.ndarray, choices: dict[str, np.ndarray]) -> dict[str, float]:
+def predict_gains(
+    paths: list[Path], weights: np.ndarray, choices: dict[str, np.ndarray], is_damaged: np.ndarray
+) -> dict[str, float]:
     """Return the gains of the keepers, of our weighted choice, and of the best possible weights."""
     flux, width, noise = measure_frames(paths)
     # The squared signal of a matched filter on a sum of Gaussians is a quadratic form in the frames' factors.
@@ -101,7 +107,8 @@ def predict_gains(paths: list[Path], weights: np.ndarray, choices: dict[str, np.
     squares = {
         "keepers": square_snr(1.0 * choices["keepers"]),
         "ours, weighted": square_snr(scaled * choices["ours"]),
-        "optimum": np.linalg.eigvalsh(overlap / np.outer(noise, noise))[-1],
+        "optimum, undamaged": np.linalg.eigvalsh(overlap * np.outer(~is_damaged / noise, ~is_damaged / noise))[-1],
+        "optimum, all": np.linalg.eigvalsh(overlap / np.outer(noise, noise))[-1],
     }
     return {name: 1.25 * np.log10(square / square_snr(np.ones(len(paths)))) for name, square in squares.items()}
 
@@ -124,17 +131,27 @@ def report(folder: Path, work: Path, *, with_siril: bool) -> None:
     command = [sys.executable, "-m", "rapid", "judge", str(folder), "--csv", "--sky-only", "--workers", "1"]
     table = subprocess.run(command, capture_output=True, text=True, check=True, timeout=3600).stdout
     rows = sorted(csv.DictReader(io.StringIO(table)), key=lambda row: -float(row["weight"] or 0))
+    target = statistics.mode(row["target"] for row in rows)
+    rows = [row for row in rows if row["target"] == target]
+    is_damaged = np.array([row["grade"] == "bad" and row["cause_kind"] in SHAPE_CAUSES for row in rows])
     paths = [Path(row["file"]) for row in rows]
     choices = {
         "keepers": np.array([row["grade"] in {"good", "usable"} for row in rows]),
         "ours": np.array([row["adds_depth"].lower() == "true" for row in rows]),
     }
-    gains = predict_gains(paths, np.array([float(row["weight"] or 0) for row in rows]), choices)
+    gains = predict_gains(
+        paths, np.array([float(row["weight"] or 0) for row in rows]), choices, is_damaged & ~choices["ours"]
+    )
     print(f"{folder.name}: {len(rows)} frames, {choices['keepers'].sum()} keepers, {choices['ours'].sum()} chosen")
+    print_gains(gains)
     if with_siril:
-        gains |= measure_siril(paths, choices, work)
+        print_gains(measure_siril(paths, choices, work))
+
+
+def print_gains(gains: dict[str, float]) -> None:
+    """Print a line for each gain."""
     for name, gain in gains.items():
-        print(f"  {name:16} {gain:+.3f} mag", flush=True)
+        print(f"  {name:18} {gain:+.3f} mag", flush=True)
 
 
 def main() -> None:

@@ -206,7 +206,7 @@ def _find_threshold(overview: CoarseImage) -> float:
 
 
 def _find_min_length(overview: CoarseImage) -> float:
-    return max(MIN_LENGTH_FRACTION * min(overview.pixels.shape), MIN_LENGTH_PX / overview.cell_px)
+    return max(MIN_LENGTH_FRACTION * int(min(overview.pixels.shape)), MIN_LENGTH_PX / overview.cell_px)
 
 
 def find_lines_along_axes(overview: CoarseImage, image: NDArray[np.float32], *, known: Sequence[Line]) -> list[Line]:

@@ -130,7 +130,6 @@ def test_a_phone_shows_cloud_the_limited_fwhm_and_the_whole_season(open_page, st
     expect(card.locator(".mark")).to_have_text("0.96″ zenith")
     page.locator("#nights summary").click()
     expect(page.locator("#season table")).to_be_in_viewport(ratio=1)
-    page.screenshot(path="/tmp/v/a.png", full_page=True)
 
 
 @pytest.mark.browser
