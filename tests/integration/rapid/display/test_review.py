@@ -127,7 +127,7 @@ def test_a_phone_shows_cloud_the_limited_fwhm_and_the_whole_season(open_page, st
     card = page.locator(f".star-card[data-id='{FIRST + 13}']")
     expect(card.locator("button")).to_have_attribute("data-light", "50 % light")
     page.locator("#limit-open").click()
-    expect(card.locator(".mark")).to_have_text("0.96″ zenith")
+    expect(card.locator(".mark")).to_have_text("0.92″ zenith")  # It measures 1.15″ in LATISS's own pixel scale.
     page.locator("#nights summary").click()
     expect(page.locator("#season table")).to_be_in_viewport(ratio=1)
 
