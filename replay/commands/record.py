@@ -63,7 +63,7 @@ def record(
     from rapid.stores.results.location import check_database_exists
     from rapid.stores.results.store import open_results
     from rapid.system.camera import load_and_register_camera
-    from rapid.system.running_system import recall_requirements
+    from rapid.system.running_system import recall_raw_folders, recall_requirements
     from rapid.system.settings import make_settings
     from replay.recording.complete_night import save_complete_night
     from replay.recording.recorder import Recorder, read_stored_arrivals
@@ -74,6 +74,9 @@ def record(
     settings = settings.model_copy(update={"requirements": requirements, "max_fwhm_arcsec": read_fwhm_limit()})
     if settings.results_url:
         check_database_exists(settings.results_url)
+    last_folders = recall_raw_folders(settings.data)
+    if not settings.raws and len(last_folders) == 1:
+        settings = settings.model_copy(update={"raws": str(last_folders[0])})
     if not settings.raws:
         raise ConfigurationError("raws", "specify where raws arrive with --raws DIR")
     if truth is not None and not truth.is_dir():
