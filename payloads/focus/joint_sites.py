@@ -15,7 +15,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.purpose import find_series
 
 MAX_PARTNER_SEQ_DISTANCE = 2
-"""Maximum difference of sequence numbers in an intra/extra pair whose headers have no group."""
+"""Maximum difference of sequence numbers in an intra/extra pair if a header has no group."""
 
 StampKeys = dict[int, str]
 """The product keys of the files with fitted donuts, by detector id."""
@@ -57,7 +57,7 @@ def pair_sites(camera_name: str, extra: StampKeys, intra: StampKeys) -> dict[str
 def choose_partner(summary: MeasuredExposure, others: Iterable[ExposureT]) -> ExposureT | None:
     """Return the partner of a donut exposure on the other side of focus; None if there is none.
 
-    It has the same series and the same filter. If a series has several pairs, they are formed in the order of taking.
+    It has the same filter, and no other series. If a series has several pairs, they are formed in the order of taking.
     """
     series = _name_series(summary)
     members: dict[int, ExposureT] = {
@@ -66,13 +66,13 @@ def choose_partner(summary: MeasuredExposure, others: Iterable[ExposureT]) -> Ex
         if other.exposure != summary.exposure
         and other.image_type == summary.image_type
         and other.metadata.physical_filter == summary.metadata.physical_filter
-        and _name_series(other) == series
+        and (series is None or _name_series(other) in {series, None})
     }
     in_order: list[MeasuredExposure] = sorted([summary, *members.values()], key=lambda member: member.exposure)
 
     unpaired: MeasuredExposure | None = None
     for member in in_order:
-        if unpaired is None or not _are_pair(unpaired, member, has_series=series is not None):
+        if unpaired is None or not _are_pair(unpaired, member):
             unpaired = member
         elif member is summary:
             return members[unpaired.exposure]
@@ -88,6 +88,8 @@ def _name_series(summary: MeasuredExposure) -> str | None:
     return None if series is None else series.name
 
 
-def _are_pair(first: MeasuredExposure, second: MeasuredExposure, *, has_series: bool) -> bool:
-    is_near = has_series or second.exposure - first.exposure <= MAX_PARTNER_SEQ_DISTANCE
-    return is_near and {find_focus_side(first, second), find_focus_side(second, first)} == set(FocusSide)
+def _are_pair(first: MeasuredExposure, second: MeasuredExposure) -> bool:
+    names = {_name_series(first), _name_series(second)}
+    is_near = second.exposure - first.exposure <= MAX_PARTNER_SEQ_DISTANCE
+    belong_together = is_near if None in names else len(names) == 1
+    return belong_together and {find_focus_side(first, second), find_focus_side(second, first)} == set(FocusSide)

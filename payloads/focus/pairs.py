@@ -22,8 +22,8 @@ FOCUSZ_REVERSED = frozenset(camera for camera, factor in DEFOCUS_PER_FOCUSZ.item
 Auxiliary Telescope focuses with its secondary mirror, whose axis points at the primary. Source: the observatory's
 wavefront pipeline, which uses the same rule."""
 
-MIN_DEFOCUS_MM = 0.1
-"""Smallest deliberate defocus. A hexapod that only follows the elevation moves less between two exposures."""
+MIN_DEFOCUS_MM = 0.25
+"""Smallest defocus that makes donuts. A hexapod that only follows the elevation moves less between two exposures."""
 
 
 class FocusSide(StrEnum):

@@ -136,7 +136,8 @@ def test_the_side_of_focus_is_that_of_the_camera():
 
 
 def test_an_exposure_in_focus_has_no_partner():
-    assert choose_partner(make_cwfs_summary(1, 0.0), [make_cwfs_summary(2, -1.5)]) is None
+    in_focus = make_cwfs_summary(1, 0.0).model_copy(update={"image_type": "acq"})
+    assert choose_partner(in_focus, [make_cwfs_summary(2, -1.5)]) is None
 
 
 # The step
