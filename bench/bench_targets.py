@@ -2,7 +2,7 @@
 
     python bench/bench_targets.py
 
-The nights are graded first, as an import or an idle display does. The page is measured at the first request of a new
+The nights are settled first, as a gather does. The page is measured at the first request of a new
 display. Times are CPU times, and those of commands include their start. Linux only.
 """
 

@@ -252,6 +252,7 @@ class VerdictView(NoExtraFieldsModel):
     exposure_id: int
     headline: Headline
     verdict: Verdict | None = Field(default=None, description="With hindsight; null if there is none yet.")
+    is_renewing: bool = Field(default=False, description="Whether it does not yet reflect the latest changes.")
     verdict_at_the_time: Verdict | None = Field(default=None, description="The stored one, which the observers saw.")
     explanations: list[Explanation] = Field(
         description="Explanations of the causes, worst first, then of the missed requirements."

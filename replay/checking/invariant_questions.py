@@ -1,4 +1,4 @@
-"""Check the system's invariants after a night. They are numbered I1 to I10 in docs/explanation/architecture.md.
+"""Check the system's invariants after a night. They are numbered I1 to I11 in docs/explanation/architecture.md.
 
 `replay.checking.invariants` checks the stores and the job queue; this module checks events and summaries. I5 (newest
 first) and I8 (one head is the leader) follow from the order in which jobs started and exposures were enqueued.
@@ -7,6 +7,7 @@ first) and I8 (one head is the leader) follow from the order in which jobs start
 import math
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field
+from pathlib import Path
 
 import redis
 
@@ -15,6 +16,7 @@ from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
+from replay.checking.invariant_settling import find_unsettled_results
 from replay.checking.invariants import PROMPT_RUN, RawStateChecker, truncate_problems
 from replay.recording.delivered import DeliveryLog
 
@@ -74,6 +76,7 @@ def check_invariants(
     has_faults: bool = False,
     data_loss_window_ms: int = 0,
     plots_until_s: float = math.inf,
+    requirements: Path | None = None,
 ) -> dict[str, list[str]]:
     """Return the problems by invariant; an empty list means that it was checked and holds.
 
@@ -86,7 +89,10 @@ def check_invariants(
         again before the head has restored the job queue, and batches may be enqueued again.
     plots_until_s
         Plots written after this time are not checked, because they may be in progress [s since the epoch].
+    requirements
+        The site's file of requirements, with which the system ran.
     """
+    unsettled = list(find_unsettled_results(results, camera, delivered.raws, requirements=requirements))
     versions = [summary for exposure in delivered.raws for summary in results.summary_versions(camera, exposure)]
     violations: dict[str, Iterable[str]] = {
         "I1": [*state_checker.find_unfinished(), *state_checker.find_state_violations()],
@@ -109,6 +115,7 @@ def check_invariants(
         ),
         "I9": find_changed_control_states(versions),
         "I10": find_inconsistent_summaries(versions),
+        "I11": unsettled,
     }
     if not has_faults:
         violations["I7"] = (

@@ -365,6 +365,7 @@ class ReplaySystem:
             has_faults=any(isinstance(event, FaultEvent) for event in recording.events),
             data_loss_window_ms=DATA_LOSS_WINDOW_MS if any(is_power_cut(event) for event in recording.events) else 0,
             plots_until_s=self._wait_for_plots(state_checker),
+            requirements=self.settings.requirements,
         )
         requests = system_target.get_replayed_requests() if system_target is not None else {}
         result = recording.with_manifest(

@@ -24,6 +24,7 @@ from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import RoleSettings, make_settings
 from rapid.system.supervisor import Supervisor
+from replay.checking.invariant_settling import find_unsettled_results
 from replay.checking.invariants import RawStateChecker, truncate_problems
 from replay.checking.products import PLOT_TIMEOUT_S, Interruption
 from replay.playing.board_events import QueueEventFollower
@@ -149,6 +150,9 @@ class ChaosNight:
                 follower.wait_for_event(0.2)  # Site events start only once the system works.
             self._play_scenes(follower)
             self._wait_until_settled(state_checker, follower, results)
+            self._problems += truncate_problems(
+                find_unsettled_results(results, self.camera_name, self.camera.delivered.raws)
+            )
             self._problems += truncate_problems(state_checker.find_state_violations())
             may_have_lost_writes = any(event.fault.kind is FaultKind.POWER_CUT for event in self.injector.injected)
             self._problems += truncate_problems(

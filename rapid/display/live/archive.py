@@ -215,6 +215,7 @@ class NightArchive:
             exposure_id=exposure_id,
             headline=view.row.headline,
             verdict=verdict,
+            is_renewing=view.row.day_obs in self.reader.hindsight.renewing,
             verdict_at_the_time=summary.verdict if summary else None,
             explanations=explain(verdict, self._settings.troubleshooting) if verdict else [],
         )

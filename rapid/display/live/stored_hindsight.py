@@ -23,6 +23,8 @@ class StoredHindsight:
     ----------
     renewing
         The nights that were due when they were last read.
+    shown_as_due
+        The nights that a page may show as due. Whoever tells the pages about them empties the set.
     """
 
     def __init__(
@@ -36,6 +38,7 @@ class StoredHindsight:
         self._is_closed = False
         self.store = DueStore(results.engine)
         self.renewing: set[int] = set()
+        self.shown_as_due: set[int] = set()
 
     def name_night(self, day_obs: int) -> NightKey:
         """Return the key of a night in the store."""
@@ -46,6 +49,7 @@ class StoredHindsight:
         night = self.name_night(day_obs)
         if self.store.may_change(night):
             self.renewing.add(day_obs)
+            self.shown_as_due.add(day_obs)
         else:
             self.renewing.discard(day_obs)
 

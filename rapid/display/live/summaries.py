@@ -78,16 +78,18 @@ async def follow_settling(reader: EventReader) -> None:
     known_event_id = None
     while True:
         await asyncio.sleep(POLL_S)
-        event_id, shown_due = reader.last_event_id, set(reader.hindsight.renewing)
+        event_id, shown_due = reader.last_event_id, set(reader.hindsight.shown_as_due)
         if not reader.broadcaster.n_browsers or (event_id == known_event_id and not known_due and not shown_due):
             continue
         with contextlib.suppress(StoreError):
             marked = await reader.query_results(partial(store.list_due, camera))
             revisions = await reader.query_results(partial(store.read_revisions, camera, run))
+            reader.hindsight.shown_as_due -= shown_due
             for day_obs in filter(None, {reader.night.day_obs, *shown_due}):
                 await read_hindsight(reader, day_obs)
 
             due = {marks.stage.night.day_obs for marks in marked if marks.stage.night.run == run}
+            due |= reader.hindsight.renewing
             renewed = {day for day, revision in known_revisions.items() if revisions.get(day) != revision}
             renewed |= (known_due | shown_due) - due
             if renewed or due != known_due:

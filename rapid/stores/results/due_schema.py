@@ -10,6 +10,7 @@ import sqlalchemy as sa
 from sqlalchemy import JSON, BigInteger, Boolean, Column, Double, Index, Integer, LargeBinary, String, Table
 
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
+from rapid.definitions.exposure.models import may_be_on_sky
 from rapid.stores.results.changes_schema import night_change
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.schema import metadata
@@ -74,7 +75,7 @@ _NIGHTS = night_change.c
 def mark_summary(connection: sa.Connection, summary: ExposureSummary, work: DueWork) -> None:
     """Mark the night of a new or changed summary. No other verdict depends on a calibration exposure."""
     night = {"camera": summary.camera, "run": summary.run, "day_obs": summary.day_obs}
-    work = work if summary.is_sky else DueWork.HINDSIGHT
+    work = work if may_be_on_sky(summary.image_type, summary.info) else DueWork.HINDSIGHT
     connection.execute(_ADD_MARK, night | {"work": work.value, "exposure": summary.exposure})
 
 

@@ -72,7 +72,7 @@ def test_the_night_has_the_expected_results(played, mini_camera):
 
 
 def test_every_invariant_was_checked_and_holds(played):
-    assert set(played.manifest.invariants) == {f"I{n}" for n in range(1, 11)}
+    assert set(played.manifest.invariants) == {f"I{n}" for n in range(1, 12)}
     assert {name: problems for name, problems in played.manifest.invariants.items() if problems} == {}
 
 

@@ -17,6 +17,7 @@ from rapid.judging.verdicts import judge_summary
 from rapid.stores.nightlog.models import collect_overrides
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.observer_limits import ObserverLimitStore
+from rapid.stores.results.settling_lease import SettlingLease
 from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS
 from tests.support.features import make_features
@@ -191,6 +192,24 @@ def test_a_past_night_gets_new_hindsight_after_a_grade(open_page, stage, serve):
         accept_limit(stage)
         job_queue.publish(EventKind.LOG_CHANGED, data={"what": "graded", "day_obs": DAY_OBS})
     expect(page.locator("td.grade [data-mark=bad]")).to_have_count(4)
+
+
+@pytest.mark.browser
+def test_a_page_shows_the_stored_grades_while_another_process_renews_them(open_page, stage, url, monkeypatch):
+    assert count_bad(url) == 0
+    monkeypatch.setattr("rapid.stores.results.settling_lease.LEASE_S", 3600.0)
+    monkeypatch.setattr("rapid.display.live.summaries.EXPORT_TIMEOUT_S", 0.1)
+    lease = SettlingLease(stage.results.engine, "LATISS")
+    assert lease.acquire()
+    accept_limit(stage)
+    page = open_page(f"{url}/night/{DAY_OBS}")
+    expect(page.locator("#renewing")).to_be_visible()
+    expect(page.locator("td.grade [data-mark^=good]")).to_have_count(12)
+    assert httpx.get(f"{url}/api/nights/{DAY_OBS}/csv", timeout=TIMEOUT_S).status_code == 503
+
+    lease.release()
+    expect(page.locator("td.grade [data-mark=bad]")).to_have_count(4)
+    expect(page.locator("#renewing")).to_be_hidden()
 
 
 def test_the_fault_report_has_the_verdict_with_hindsight_and_the_observers_grade(stage, url):

@@ -27,6 +27,7 @@ from rapid.stores.results.due import DueStore, NightKey, Stage
 from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore
 from rapid.stores.results.settling_lease import SettlingLease
 from rapid.stores.results.store import open_results
+from replay.checking.invariant_settling import find_unsettled_results
 from tests.support.settling import settle
 from tests.support.waiting import TIMEOUT_S
 from tests.unit.payloads.verdict.test_reference import make_summary_and_result
@@ -124,6 +125,21 @@ def test_any_history_ends_as_the_ordered_run(results, local, products, seed, mon
     settle(results, products)
 
     assert read_outcome(results) == read_outcome(local)
+
+
+def test_the_invariant_of_the_replay_finds_a_night_whose_features_were_not_renewed(local):
+    expose_backlog(local)
+    with local.engine.begin() as connection:
+        connection.execute(sa.text("UPDATE night_due SET work = 'hindsight'"))
+    settle(local)
+    exposures = local.exposures_of_night(CAMERA, FIRST)
+    assert any(
+        "an ordered run gives 'Bad. Cloud" in problem for problem in find_unsettled_results(local, CAMERA, exposures)
+    )
+
+    annotate(local, FIRST, 1, flag=Flag.JUNK)
+    settle(local)
+    assert list(find_unsettled_results(local, CAMERA, exposures)) == []
 
 
 def test_a_pass_that_has_lost_its_lease_stores_no_hindsight(results, products):

@@ -68,6 +68,7 @@ function showOverview() {
 /** The evidence is open unless the exposure is good. A click on the verdict opens it, with all checks. */
 async function showEvidence() {
   const found = await getJSON(`/api/exposures/${id}/verdict`);
+  $("#renewing").hidden = !found.is_renewing;
   $("#evidence").replaceChildren(...evidence(found, { isFolded: !isEvidenceChosen, goals: camera.goals }));
   if (!isEvidenceChosen) $("#evidence").hidden = !found.verdict || (found.headline.mark === "good" && camera.detectors.length > 1 && !isImported(view.row));
   $("#verdict-actions").replaceChildren(...makeActions(await getJSON(`/api/exposures/${id}/evidence`), view.row));
