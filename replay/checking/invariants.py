@@ -232,6 +232,8 @@ class RawStateChecker:
 
         The batch of an afterburner has no summary: its metrics are added to the summary of the pipeline that it follows.
         """
+        # A summary lacks the detectors that wait to be processed again, as after a late calib.
+        may_shrink = self._board.status().counters.get("results_replaced", 0) > 0
         for states in self._read_batches().values():
             for state in states:
                 if (base := base_pipeline_name(state.key.pipeline)) is not None:
@@ -242,7 +244,8 @@ class RawStateChecker:
                     for summary in self._results.summary_versions(self._camera, state.key.exposure_id)
                     if summary.pipeline == state.key.pipeline and summary.run == state.key.run
                 ]
-                yield from _find_version_problems(state, sorted(summaries, key=lambda summary: summary.version))
+                summaries.sort(key=lambda summary: summary.version)
+                yield from _find_version_problems(state, summaries, may_shrink=may_shrink)
 
     def _find_afterburner_problems(self, state: BatchState, base: str) -> Iterator[str]:
         key = state.key
@@ -296,7 +299,7 @@ def find_unfinished_work(state: BatchState, delivered: Container[int]) -> Iterat
         yield f"{state.key.id} has a pending gather"
 
 
-def _find_version_problems(state: BatchState, summaries: list[ExposureSummary]) -> Iterator[str]:
+def _find_version_problems(state: BatchState, summaries: list[ExposureSummary], *, may_shrink: bool) -> Iterator[str]:
     versions = [summary.version for summary in summaries]
     if not summaries or versions != list(range(1, len(summaries) + 1)):
         yield f"{state.key.id} has summaries of versions {versions}"
@@ -305,7 +308,7 @@ def _find_version_problems(state: BatchState, summaries: list[ExposureSummary]) 
     if last.version != state.version:
         yield f"{state.key.id}: the job queue has version {state.version}, the results store {last.version}"
     finished_counts = [summary.n_finished for summary in summaries]
-    if finished_counts != sorted(finished_counts):
+    if finished_counts != sorted(finished_counts) and not may_shrink:
         yield f"{state.key.id}: detectors vanished between versions: {finished_counts}"
     listed_detectors = frozenset(n for n, status in last.detectors.items() if status.state is DetectorState.FINISHED)
     if listed_detectors != state.finished:
