@@ -38,6 +38,9 @@ LOG_COLUMNS = ("flag", "comments")
 VERDICT_COLUMNS = ("verdict", "reason", "begin_utc", "file_name", "grade", "override")
 """``verdict`` and ``reason`` are computed. ``grade`` is the one that counts: an observer's, which ``override`` explains."""
 
+FIRST_METRICS = ("psf_e_median", "psf_fwhm_arcsec_median", "sky_level_e_median", "transparency_median")
+"""Columns that a night has before its first summary, so that a script which polls it finds them."""
+
 
 def night_as_csv(
     rows: Sequence[ExposureRow], observed: Night, log: Iterable[LogEntry] = (), unmeasured: Iterable[str] = ()
@@ -59,7 +62,10 @@ def night_as_csv(
     for entry in entries:
         if entry.exposure_id is not None and entry.text:
             comments.setdefault(entry.exposure_id, []).append(f"{entry.author}: {' '.join(entry.text.split())}")
-    metric_names = sorted({key for row in rows for key in row.metrics}.union(unmeasured))
+    measured = {key for row in rows for key in row.metrics}
+    if rows and not measured:
+        measured = set(FIRST_METRICS)
+    metric_names = sorted(measured.union(unmeasured))
     cells = (
         row.metrics
         | row.model_dump(mode="json", include={*EXPOSURE_COLUMNS, "file_name"})
