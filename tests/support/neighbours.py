@@ -1,6 +1,6 @@
 """Find the checkouts of other projects that call this one, and serve our routes to them.
 
-``NAME_CHECKOUT`` names a checkout, ``NAME_PYTHON`` a Python with its requirements. CONTRIBUTING.md lists the names.
+``NAME_CHECKOUT`` names a checkout, ``NAME_PYTHON`` a Python with its requirements. tests/README.md lists the names.
 """
 
 import asyncio
@@ -17,7 +17,7 @@ from tests.support.waiting import TIMEOUT_S
 def needs(*variables: str) -> pytest.MarkDecorator:
     """Return a mark that skips a test unless these variables are set."""
     unset = [name for name in variables if not os.environ.get(name)]
-    return pytest.mark.skipif(bool(unset), reason=f"needs {', '.join(unset)}: see CONTRIBUTING.md")
+    return pytest.mark.skipif(bool(unset), reason=f"needs {', '.join(unset)}: see tests/README.md")
 
 
 @contextlib.asynccontextmanager

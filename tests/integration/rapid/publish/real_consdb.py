@@ -1,6 +1,6 @@
 """The real ConsDB server (lsst-dm/consdb, 87b5eeb), unmodified, with lsst/sdm_schemas (bbb8cfd) in a PostgreSQL.
 
-CONTRIBUTING.md lists the checkouts and the Python that these variables name.
+tests/README.md lists the checkouts and the Python that these variables name.
 """
 
 import json
@@ -31,7 +31,7 @@ def find_skip_reason() -> str | None:
     """Return the reason why the server cannot run here, or None if it can."""
     for name in (CONSDB, SCHEMAS, PYTHON):
         if not Path(os.environ.get(name, "/nowhere")).exists():
-            return f"{name} names nothing: see CONTRIBUTING.md"
+            return f"{name} names nothing: see tests/README.md"
     return None
 
 

@@ -1,6 +1,6 @@
 """The real RubinTV, unmodified, on our bucket and Redis while a simulated night is processed.
 
-Needs a checkout of lsst-ts/rubintv with its pages built, and a Python with what it needs (see CONTRIBUTING.md).
+Needs a checkout of lsst-ts/rubintv with its pages built, and a Python with what it needs (see tests/README.md).
 As a program, it is a demonstration: it plays the night, visits every page, saves screenshots, and then serves until it is
 stopped.
 
@@ -117,7 +117,7 @@ def find_skip_reason(*, with_pages: bool = True) -> str | None:
     """Return the reason why RubinTV cannot run here, or None if it can. Its parsers alone need no built pages."""
     checkout = checkout_folder()
     if not (checkout / "python" / "lsst" / "ts" / "rubintv").is_dir():
-        return "RUBINTV_CHECKOUT names no checkout of lsst-ts/rubintv (see CONTRIBUTING.md)"
+        return "RUBINTV_CHECKOUT names no checkout of lsst-ts/rubintv (see tests/README.md)"
     if with_pages and not (checkout / "assets").is_dir():
         return f"{checkout} has no assets: its pages were not built"
     if not python_of_rubintv().is_file():

@@ -1,4 +1,4 @@
-"""The real ConsDB accepts our rows. These tests are skipped without its checkouts (see CONTRIBUTING.md)."""
+"""The real ConsDB accepts our rows. These tests are skipped without its checkouts (see tests/README.md)."""
 
 import json
 import math

@@ -1,4 +1,4 @@
-"""The real RubinTV shows our night. These tests are skipped without its checkout (see CONTRIBUTING.md)."""
+"""The real RubinTV shows our night. These tests are skipped without its checkout (see tests/README.md)."""
 
 import asyncio
 import contextlib

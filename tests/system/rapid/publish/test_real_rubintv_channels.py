@@ -1,4 +1,4 @@
-"""`rapid up` fills the channels of the summit's RubinTV from raws. Skipped without its checkout (see CONTRIBUTING.md).
+"""`rapid up` fills the channels of the summit's RubinTV from raws. Skipped without its checkout (see tests/README.md).
 
 The plots of the observatory's ``donut_viz`` need the Science Pipelines, and are tested in tests/stack/wavefront_checks.py.
 """
