@@ -10,9 +10,10 @@ from rapid.stores.results.models import DetectorState, ExposureSummary
 GRADE, SPECTRUM = "(grade)", "(spectrum)"
 """Names of blind spots. The others are named after a pipeline or a step."""
 
-OVERRIDES = (
-    "To have stars measured in any case, set `mode: photo` for the payload `quality`. If these exposures need no grade, give "
-    "them the purpose `test` under `purposes` in the camera's definition."
+MODE_REMEDY = "To have stars measured in any case, set `mode: photo` for the payload `quality`."
+PIPELINE_REMEDY = "To go back to the quick look, run `rapid control set pipelines.{image_type}=quicklook`."
+PURPOSE_REMEDY = (
+    "If these exposures need no grade, give them the purpose `test` under `purposes` in the camera's definition."
 )
 CATALOGUE_REMEDY = "Correct `reference_catalogue` of the payload `quality`."
 STEP_REMEDY = "The log of the gather has the details."
@@ -35,8 +36,16 @@ def find_blind_spots(summary: ExposureSummary) -> dict[str, str]:
     is_expected = is_experiment or verdict.is_in_sweep or summary.pipeline == "spectrum"
     if verdict.judgement is Judgement.CANNOT_TELL and summary.n_finished and not is_expected:
         is_spectrum = any(entry.why == SPECTRUM_REASON for entry in verdict.not_measured)
-        spots[SPECTRUM if is_spectrum else GRADE] = f"{verdict.reason} The pipeline is {summary.pipeline}. {OVERRIDES}"
+        spots[SPECTRUM if is_spectrum else GRADE] = f"{verdict.reason} {_name_overrides(summary)}"
     return spots
+
+
+def _name_overrides(summary: ExposureSummary) -> str:
+    if summary.pipeline == "quicklook":
+        return f"{MODE_REMEDY} {PURPOSE_REMEDY}"
+    return (
+        f"The pipeline is {summary.pipeline}. {PIPELINE_REMEDY.format(image_type=summary.image_type)} {PURPOSE_REMEDY}"
+    )
 
 
 def _describe_failed_pipeline(summary: ExposureSummary) -> str:

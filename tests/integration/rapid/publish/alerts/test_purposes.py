@@ -60,6 +60,14 @@ def test_three_ungraded_science_exposures_give_one_alert_with_the_reason_and_the
     assert [alert.is_open for alert in site.list_alerts()] == [False]
 
 
+def test_another_pipeline_that_measures_no_stars_is_named_with_the_way_back(site):
+    for _ in range(3):
+        site.expose(UNGRADED, pipeline="assemble")
+    [alert] = site.list_alerts()
+    assert "The pipeline is assemble" in alert.problem.text
+    assert "rapid control set pipelines.science=quicklook" in alert.problem.text
+
+
 def test_a_step_that_always_fails_is_named(site):
     for _ in range(4):
         site.expose(GOOD, metrics={"add_ghosts_note": "failed: division by zero"})
