@@ -12,6 +12,7 @@ import signal
 import sys
 import threading
 import time
+from collections import Counter
 from collections.abc import Callable
 from functools import partial
 from http import HTTPStatus
@@ -30,7 +31,9 @@ from rapid.base.text.plain_text import get_raw_stdout
 from rapid.base.text.plurals import pluralize
 from rapid.board.control.store import ControlStore
 from rapid.board.dispatch.board import JobQueue
+from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.exposure.purpose import find_purpose, find_series
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, StoreError
@@ -221,15 +224,16 @@ class Demo:
 
     def _deliver_raws(self) -> None:
         """Act as the camera: deliver raws, at most a few exposures ahead of the processing."""
-        calibration_sequences: set[str] = set()
+        n_by_sequence: Counter[tuple[object, ...]] = Counter()
         previous = self.simulator.exposures[0]
         drift_um = move_um = next_exposure_s = 0.0
         for exposure in self.simulator.exposures:
-            n_required_builds = len(calibration_sequences) if exposure.sees_sky else 0
+            n_sequences = sum(n >= MIN_SEQUENCE_LENGTH for n in n_by_sequence.values())
+            n_required_builds = n_sequences if exposure.sees_sky else 0
             max_open = 1 if self.is_builtin_night else MAX_EXPOSURES_IN_PROGRESS
             self._wait_until(partial(may_expose, self.progress, n_required_builds=n_required_builds, max_open=max_open))
-            if exposure.image_type.is_calibration and exposure.group_size >= MIN_SEQUENCE_LENGTH:
-                calibration_sequences.add(exposure.group_id)
+            if find_purpose(exposure.image_type, vars(exposure)) is Purpose.CALIBRATION:
+                n_by_sequence[exposure.image_type, find_series(exposure.image_type, vars(exposure))] += 1
             if self.is_builtin_night and exposure.sees_sky:
                 while time.monotonic() < next_exposure_s:
                     self._follow_events()
