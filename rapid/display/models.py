@@ -381,6 +381,7 @@ class CameraView(NoExtraFieldsModel):
     )
     goals: dict[str, GoalView] = Field(default_factory=dict, description="The telescope's goals, by requirement.")
     cause_titles: dict[str, str] = Field(default_factory=dict, description="Titles of the kinds of causes.")
+    has_hexapod: bool = Field(default=False, description="Whether `focus_z_mm` also follows the elevation.")
     focuser_step_mm: float | None = Field(
         default=None,
         description="Divide `focus_z_mm` by it to get the focuser's steps; null if it does not count steps.",

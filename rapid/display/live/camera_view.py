@@ -36,6 +36,7 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
         tiles=make_dashboard_tiles(settings.tolerances),
         goals=_read_goals(camera, settings),
         cause_titles={kind.value: format_cause(kind.value) for kind in CauseKind},
+        has_hexapod=camera.has_hexapod,
         focuser_step_mm=focuser.unit_mm if focuser and focuser.unit == "step" else None,
         image_viewer=settings.image_viewer,
     )

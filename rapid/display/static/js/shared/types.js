@@ -31,6 +31,7 @@
  * @property {?string} physical_filter
  * @property {?string} object_name
  * @property {?number} exposure_time_s
+ * @property {?number} elevation_deg
  * @property {?number} focus_z_mm
  * @property {string[]} pipelines
  * @property {Headline} headline
@@ -58,6 +59,7 @@
  * @property {Record<string, string>} cause_titles
  * @property {Record<string, {value: number, source: string}>} goals
  * @property {string[]} columns
+ * @property {boolean} has_hexapod
  * @property {?number} focuser_step_mm
  * @property {string} image_viewer
  */

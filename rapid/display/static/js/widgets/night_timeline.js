@@ -163,7 +163,7 @@ export class NightTimeline {
       ...placeChapters(this.chapters, this.rows, this.isByOrder),
       ...findFaultPeriods(untold, this.camera.cause_titles, this.isByOrder),
     ];
-    this.events = findEvents(this.rows, this.notes, this.camera.focuser_step_mm);
+    this.events = findEvents(this.rows, this.notes, this.camera.focuser_step_mm, this.camera.has_hexapod);
     const points = series.flatMap((one) => one.points);
     find("[data-key=goal]", this.legend).hidden = !points.some(({ goal }) => goal !== null);
     find("[data-key=sweep]", this.legend).hidden = !points.some(({ isSweep }) => isSweep);

@@ -31,6 +31,8 @@ const LANE_OF_CAUSE = {
   bright_sky: "sky",
 };
 const MIN_FOCUS_MOVE_UM = 10; // active optics make smaller moves before every exposure
+/** Largest move by which a hexapod keeps the focus while the elevation changes. */
+const MAX_COMPENSATION_UM_PER_DEG = 55;
 const MIN_RANGE_FRACTION = 0.3; // of a number's usual range, so that a stable night looks stable
 const MAX_GAP_MS = 30 * 60_000;
 
@@ -198,7 +200,7 @@ const findEnd = ({ row, time }, isByOrder) =>
  * @param {LogEntry[]} entries
  * @param {?number} stepMm The size of the focuser's step; null if it does not count steps.
  */
-export function findEvents(rows, entries, stepMm) {
+export function findEvents(rows, entries, stepMm, hasHexapod = false) {
   /** @type {NightEvent[]} */
   const events = [];
   const sky = rows.filter(({ row }) => row.is_sky && !isSweep(row));
@@ -211,7 +213,9 @@ export function findEvents(rows, entries, stepMm) {
     if (filter && filter !== before.physical_filter) {
       events.push({ time: between, kind: "filter", label: filter, text: `Filter changed to ${filter}` });
     }
-    if (Math.abs(move) >= MIN_FOCUS_MOVE_UM) {
+    const slewDeg = Math.abs((row.elevation_deg ?? 0) - (before.elevation_deg ?? 0));
+    const compensation = hasHexapod ? MAX_COMPENSATION_UM_PER_DEG * slewDeg : 0;
+    if (Math.abs(move) >= MIN_FOCUS_MOVE_UM + compensation) {
       const size = stepMm ? `${number(move / (1000 * stepMm), 0)} steps` : `${number(move, 0)} µm`;
       const amount = `${move > 0 ? "+" : ""}${size}`;
       events.push({ time: between, kind: "focus", label: `focus moved ${amount}`, text: `Focus moved by ${amount}` });
