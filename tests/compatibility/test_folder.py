@@ -236,7 +236,7 @@ def test_templates_have_their_pixels(folder):
 )
 def test_recordings_of_every_version_are_read(commit, name):
     night = str(unpack(commit) / name)
-    done = CliRunner().invoke(replay_app, ["check", night, night], catch_exceptions=False)
+    done = CliRunner().invoke(replay_app, ["check", night, night, "--orchestration-only"], catch_exceptions=False)
     assert done.exit_code == 0, done.output
 
 

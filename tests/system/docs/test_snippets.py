@@ -17,6 +17,7 @@ from rapid.alerts.site_file import load_alerts
 from rapid.base.text.yaml_text import parse_yaml
 from rapid.config import load_settings
 from rapid.definitions.camera.headers import HeaderKeys
+from rapid.definitions.camera.store import load_camera
 from rapid.definitions.metrics import load_metrics
 from rapid.definitions.pipeline.store import load_pipeline_registry
 from rapid.display.settings import DisplaySettings
@@ -67,6 +68,7 @@ READERS: dict[str, Callable[[Path], Any]] = {
     "alerts": load_alerts,
     "thresholds": load_thresholds,
     "headers of a camera": lambda path: HeaderKeys.model_validate(parse_yaml(path.read_text())["headers"]),
+    "a camera": lambda path: load_camera(str(path)),
     "settings of the display": lambda path: load_settings(DisplaySettings, REQUIRED_SETTINGS, file=path),
     "settings": lambda path: load_settings(RoleSettings, file=path),
     "requirements": load_requirements,
