@@ -60,7 +60,7 @@ def test_a_written_raw_holds_the_rendered_pixels_and_the_planned_metadata(stacks
     assert (info.physical_filter, info.begin, info.exposure_time_s) == ("r_03", SCIENCE.begin, 30.0)
     assert (info.group_id, info.group_index, info.group_size) == (SCIENCE.group_id, 1, 1)
     assert info.airmass == pytest.approx(1 / np.sin(np.radians(SCIENCE.elevation_deg)), abs=1e-6)
-    assert info.focus_z_mm == pytest.approx(SCIENCE.focus_z_mm)
+    assert info.focus_z_mm == pytest.approx(SCIENCE.hexapod_mm + SCIENCE.focus_z_mm)
     assert info.can_see_sky
     assert info.simulated
 

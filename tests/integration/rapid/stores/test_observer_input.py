@@ -33,7 +33,11 @@ def test_flagged_and_overridden_exposures_are_ignored(results):
     log.retract("Cam", write(7, verdict=GOOD, judged=BAD).id, by="ana", now=NOW)
     write(8, verdict=GOOD, judged=BAD)
     write(8, verdict=BAD, judged=BAD)
-    expected = ObserverInput(frozenset({FIRST + 1, FIRST + 2, FIRST + 3}), frozenset({FIRST + 3}))
+    expected = ObserverInput(
+        ignored=frozenset({FIRST + 1, FIRST + 2, FIRST + 3}),
+        accepted=frozenset({FIRST + 3}),
+        unfit=frozenset({FIRST + 1}),
+    )
     assert read_observer_input(results.engine, "Cam") == expected
     assert read_observer_input(results.engine, "Other") == ObserverInput()
 

@@ -60,7 +60,9 @@ def test_sqlite_searches_by_night_exposure_or_position(sqlite, asked):
     else:
         # The observers' input of all nights is read, because a field's reference may be of any night.
         observer_input = r"SEARCH (night_log|forgetting|exposure_exclusion) USING INDEX"
-        assert all(re.search(rf"day_obs=|exposure=|rowid=|dec_deg>|{observer_input}", step) for step in reads), plan
+        assert all(
+            re.search(rf"day_obs=|exposure=|rowid=|dec_deg>|target=|{observer_input}", step) for step in reads
+        ), plan
 
 
 @pytest.mark.parametrize("asked", TESTED_QUERIES)

@@ -10,7 +10,7 @@ import pytest
 import sqlalchemy as sa
 from typer.testing import CliRunner
 
-from payloads.night.season import weigh_exposures
+from payloads.night.stacks import plan_stacks
 from payloads.verdict.verdict import Judgement
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
@@ -183,7 +183,7 @@ def test_a_hazy_night_has_its_weight_wherever_it_is(local, hazy_day, days_withou
             expose(local, day_obs, seq_num, loss_mag=0.5 * (day_obs == hazy_day), **header)
         settle(local)
     expected = [10**-0.4 if day_obs == hazy_day else 1.0 for day_obs in DAYS for _ in range(3)]
-    assert list(weigh_exposures(read_exposures(local)).values()) == pytest.approx(expected, abs=0.01)
+    assert list(plan_stacks(read_exposures(local)).weights.values()) == pytest.approx(expected, abs=0.01)
 
 
 def test_an_earlier_night_changes_the_hindsight_but_not_what_observers_saw(local):

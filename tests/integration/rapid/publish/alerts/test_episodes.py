@@ -98,7 +98,7 @@ def test_an_exposure_without_any_result_is_no_bad_image(site):
     failed = {"n_finished": 0, "detectors": {94: DetectorStatus(state="failed", reason="binned")}}
     for _ in range(4):
         site.expose(make_verdict("b", "missing_detectors"), **failed)
-    assert site.list_alerts() == []
+    assert [alert.trouble.key for alert in site.list_alerts()] == ["unreadable_raws"]
 
 
 @pytest.mark.parametrize("grade", "gb")

@@ -173,7 +173,10 @@ async def test_an_announced_visit_is_missing_once_a_later_one_has_arrived(result
     visits = [(NextVisit(groupId=group, instrument="LSSTCam", nimages=1), at_ms) for at_ms, group in groups]
     details = [(await missing.measure(now, visits)).detail]
     for seq_num, group in enumerate(("taken", "lost")):
-        arriving.add(RawHeader("raw", ExposureInfo.model_construct(exposure_id=seq_num, detector=94, group_id=group)))
+        info = ExposureInfo.model_construct(
+            exposure_id=seq_num, detector=94, group_id=group, image_type="science", physical_filter="r_57"
+        )
+        arriving.add(RawHeader("raw", info))
         details.append((await missing.measure(now, visits)).detail)
     assert details == ["", "visit lost", ""]
 
