@@ -13,7 +13,7 @@ from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.judging.hindsight import judge_whole_night, read_stored_hindsight
 from rapid.judging.verdicts import judge_summary
 from rapid.stores.results import schema
-from rapid.stores.results.due import DueStore, NightKey
+from rapid.stores.results.due import DueStage, DueStore, NightKey
 from rapid.stores.results.feature_schema import exposure_features, night_baselines
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.log_schema import night_log
@@ -35,18 +35,24 @@ INPUT_TABLES = (
 )
 
 
+def hasten_due_nights(results: ResultsStore, camera: str) -> list[DueStage]:
+    """Return the work that is due, and tell the gathers that it is awaited, so that they do not pause before it."""
+    store = DueStore(results.engine)
+    due = store.list_due(camera)
+    for marks in due:
+        if not (marks.is_awaited or marks.error):
+            store.set_awaited(marks.stage)
+    return due
+
+
 def wait_until_nothing_is_due(results: ResultsStore, camera: str) -> list[str]:
     """Wait until the gathers have settled all nights. If they fail or stall, return the problems."""
-    store = DueStore(results.engine)
     known, progress_s = None, 0.0
-    while due := store.list_due(camera):
+    while due := hasten_due_nights(results, camera):
         if due != known:
             known, progress_s = due, time.monotonic()
         if all(marks.error for marks in due) or time.monotonic() - progress_s > STALL_S:
             return [f"night {marks.stage.night.day_obs} is still due: {marks.error or 'no progress'}" for marks in due]
-        for marks in due:
-            if not (marks.is_awaited or marks.error):
-                store.set_awaited(marks.stage)
         threading.Event().wait(POLL_S)
     return []
 

@@ -18,7 +18,6 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, RapidError, StoreError
 from rapid.stores.products.directory import DirectoryStore
-from rapid.stores.results.due import DueStore
 from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.system.pools import find_dedicated_pools
@@ -26,6 +25,7 @@ from rapid.system.run import run_head
 from rapid.system.settings import RoleSettings, make_settings
 from rapid.system.supervisor import LOOPBACK, Supervisor
 from replay.checking.invariant_questions import JobHistory, check_invariants
+from replay.checking.invariant_settling import hasten_due_nights
 from replay.checking.invariants import (
     RawStateChecker,
     find_pending_afterburners,
@@ -312,19 +312,12 @@ class ReplaySystem:
                 self.board, self.results, self.camera, default_pipeline_registry().pipelines
             )
             yield from state_checker.find_unfinished()
-            yield from self._find_due_nights()
+            for marks in hasten_due_nights(self.results, self.camera.name):
+                yield f"the verdicts of {marks.stage.night.day_obs} are not settled. {marks.error or ''}".rstrip()
 
         if self._wait(lambda: not any(find_unfinished()), timeout_s=None, stall_s=stall_s):
             return []
         return truncate_problems(dict.fromkeys(find_unfinished()))
-
-    def _find_due_nights(self) -> Iterator[str]:
-        """Yield the nights whose verdicts are still to be renewed, and tell the gather that they are awaited."""
-        store = DueStore(self.results.engine)
-        for marks in store.list_due(self.camera.name):
-            if not marks.is_awaited and not marks.error:
-                store.set_awaited(marks.stage)
-            yield f"the verdicts of {marks.stage.night.day_obs} are not settled. {marks.error or ''}".rstrip()
 
     def _wait(self, condition: Callable[[], bool], *, timeout_s: float | None, stall_s: float | None = None) -> bool:
         """Wait for a condition, checking it after every queue event and every second."""
