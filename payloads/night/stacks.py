@@ -70,7 +70,9 @@ class StackPlan:
         """Return the chosen exposures of each stack, without those of focus sweeps."""
         lights = {}
         for key, exposures in self.stacks.items():
-            chosen = [one for one in exposures if self.is_chosen(one, grades) and not one.is_for_focus]
+            chosen = [
+                exposure for exposure in exposures if self.is_chosen(exposure, grades) and not exposure.is_for_focus
+            ]
             if chosen:
                 lights[key] = chosen
         return lights

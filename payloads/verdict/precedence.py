@@ -174,7 +174,7 @@ def _share_out_losses(diagnoses: Sequence[Diagnosis], signals: Signals, checks: 
         is_within_declared_limit = factor in signals.excused and factor.limited_by not in missed
         if is_within_declared_limit:
             continue
-        claimants = [one for one in diagnoses if one.claims.get(factor) and not one.is_failure]
+        claimants = [diagnosis for diagnosis in diagnoses if diagnosis.claims.get(factor) and not diagnosis.is_failure]
         _share_out(factor, remaining, claimants)
 
 

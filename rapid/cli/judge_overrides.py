@@ -35,8 +35,12 @@ def find_overrides(judged: Sequence[JudgedExposure]) -> Overrides:
 
 def _match_overrides(results: ResultsStore, camera: str, judged: Sequence[JudgedExposure]) -> Overrides:
     # The ids and the camera's name depend on how the camera was defined, but the start and the file's name do not.
-    ids = {(one.summary.metadata.begin, one.files[0].name): one.summary.exposure for one in judged}
-    starts = {one.summary.exposure: one.summary.metadata.begin for one in judged if one.summary.camera == camera}
+    ids = {(exposure.summary.metadata.begin, exposure.files[0].name): exposure.summary.exposure for exposure in judged}
+    starts = {
+        exposure.summary.exposure: exposure.summary.metadata.begin
+        for exposure in judged
+        if exposure.summary.camera == camera
+    }
 
     matched_grades = {}
     matched_reasons = {}

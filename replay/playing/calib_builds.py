@@ -45,7 +45,9 @@ class PacedCalibBuilder(CalibBuilder):
         for kind, last in filter(is_due, set(recorded) - by_key.keys()):
             so_far = find_ended_sequences(self._planner, [summary for summary in summaries if summary.exposure <= last])
             by_key |= {sequence.key: sequence for sequence in so_far if sequence.key == (kind, last)}
-        sequences = sorted((by_key[key] for key in by_key if is_due(key)), key=lambda one: one.exposure_ids[-1])
+        sequences = sorted(
+            (by_key[key] for key in by_key if is_due(key)), key=lambda sequence: sequence.exposure_ids[-1]
+        )
 
         batches = {_get_key(summary) for summary in summaries}
         built = [sequence for sequence in sequences if make_build_key(sequence) in batches]

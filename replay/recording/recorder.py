@@ -255,7 +255,9 @@ class Recorder:
     def _make_control_events(self, begin_s: float, summaries: Iterable[RecordedSummary]) -> Iterator[NightEvent]:
         """Yield the changes of the control state during the night, preceded by one that sets its initial state."""
         # Raws may be older than the system that processed them.
-        first_version = min((one.control["version"] for one in summaries if "version" in one.control), default=0)
+        first_version = min(
+            (summary.control["version"] for summary in summaries if "version" in summary.control), default=0
+        )
         previous_state: Mapping[str, Any] = {}
         initial_event: ControlEvent | None = None
         for record in ControlLog(self._results.engine).changes(self._camera.name, limit=QUERY_LIMIT)[::-1]:

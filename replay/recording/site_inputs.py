@@ -61,7 +61,9 @@ class SiteInputs:
     def collect(self, results: ResultsStore, summaries: Sequence[ExposureSummary], calibs: NightCalibs) -> NightInputs:
         """Return the inputs of some summaries, without the raws."""
         rows = read_rows(results, self._camera.name, summaries)
-        first_verdict_at = min((as_utc(one.gathered_at) for one in summaries if one.gathered_at), default=END_OF_TIME)
+        first_verdict_at = min(
+            (as_utc(summary.gathered_at) for summary in summaries if summary.gathered_at), default=END_OF_TIME
+        )
 
         sky = self._settings.astrometry_folder
         for path in (*sky.glob("*.json"), *sky.glob(GAIA_FOLDER)):
