@@ -240,6 +240,12 @@ class BadNameError(RawError):
     code = "raw_bad_name"
 
 
+class MisnamedRawError(RawError):
+    """A raw was enqueued by its name, but its header is that of another exposure or detector."""
+
+    code = "raw_misnamed"
+
+
 class UnreadableRawError(RawError):
     """A raw cannot be read at present (permissions, a disk error, exhausted resources). The file may be intact."""
 

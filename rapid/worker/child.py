@@ -107,9 +107,9 @@ def describe_error(error: BaseException) -> dict[str, Any]:
     }
 
 
-def _read_raw(uri: str, exposure_id: int) -> RawInput:
+def _read_raw(uri: str, exposure_id: int, detector: int) -> RawInput:
     try:
-        return RawInput(uri=uri, data=read_raw(uri), exposure_id=exposure_id)
+        return RawInput(uri=uri, data=read_raw(uri), exposure_id=exposure_id, detector=detector)
     except (NotFoundError, StoreError) as error:
         raise RawUnavailableError(error, uri) from error
 
@@ -121,7 +121,7 @@ def _load_input(locator: RawLocator, result: DetectorResult, job_raw: RawInput) 
     (raw,) = locator.describe([result])
     if (file := locator.locate(raw)) is None:
         raise RawUnavailableError.replaced(result.provenance.raw, result.exposure)
-    return _read_raw(raw.uri_in(file), result.exposure)
+    return _read_raw(raw.uri_in(file), result.exposure, result.detector)
 
 
 def write_binned_fits(run: PipelineRun) -> bytes:
@@ -203,7 +203,7 @@ class ChildWorker:
             and (result := self._find_input_result(job, exposure_id, skipped_inputs, camera))
         }
         get_excluded_amps = self._make_excluded_amps_lookup(camera) if job.inputs else None
-        raw = _read_raw(job.raw_uri, job.batch.exposure_id)
+        raw = _read_raw(job.raw_uri, job.batch.exposure_id, job.detector)
         locator = RawLocator.for_role(camera, self.results, self._raws)
         # The header of a raw whose number was assigned does not tell whether it is still the job's exposure.
         if has_assigned_number(raw.uri) and locator.is_replaced(raw.uri, job.batch.exposure_id, job.detector):

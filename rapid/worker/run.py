@@ -25,11 +25,13 @@ from payloads.plugin import Calibs, Frame, NoCalibs, Payload, SkySearch
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.formats import choose_format
 from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry, base_pipeline_name
 from rapid.definitions.pipeline.store import choose_pipeline
-from rapid.errors import NotFoundError, PayloadError, RapidError, Retry
+from rapid.errors import MisnamedRawError, NotFoundError, PayloadError, RapidError, Retry
 from rapid.stores.results.models import DetectorResult, Provenance, Scalar
 from rapid.worker.registry import make_payloads, resolved_hash
 
@@ -62,11 +64,12 @@ class RawUnavailableError(RapidError):
 
 @dataclass(frozen=True)
 class RawInput:
-    """The bytes of a raw and its URI, and the exposure that it must be, if that is known."""
+    """The bytes of a raw and its URI, and the exposure and detector that it must be, if they are known."""
 
     uri: str
     data: bytes
     exposure_id: int | None = None
+    detector: int | None = None
 
     @cached_property
     def sha256(self) -> str:
@@ -175,6 +178,19 @@ def _to_json_scalar(value: Any) -> Scalar:
     return str(value)
 
 
+def _check_identity(raw: RawInput, info: ExposureInfo) -> None:
+    """Refuse a raw whose header is that of another exposure or detector than its job, so that no result is mixed up."""
+    if raw.exposure_id in {None, info.exposure_id} and raw.detector in {None, info.detector}:
+        return
+    name = parse_raw_name(raw.uri)
+    if name is not None and name.exposure_id == raw.exposure_id:
+        raise MisnamedRawError(
+            f"{extract_file_name(raw.uri)} has the header of {info.obs_id} and {info.detector_name}: "
+            "give it that name, or replace it by the right file"
+        )
+    raise RawUnavailableError.replaced(raw.uri, raw.exposure_id)  # The camera has reused the file's name.
+
+
 def make_frame(
     raw: RawInput, *, camera: Camera | None = None, calibs: Calibs | None = None
 ) -> tuple[Frame, ExposureInfo]:
@@ -187,8 +203,7 @@ def make_frame(
     """
     raw_file = choose_format(raw.uri, camera).read(raw.data, uri=raw.uri, camera=camera)
     info = raw_file.info
-    if raw.exposure_id not in {None, info.exposure_id}:  # the camera has reused the file's name
-        raise RawUnavailableError.replaced(raw.uri, raw.exposure_id)
+    _check_identity(raw, info)
     camera = camera_in_mode(camera or load_camera(info.camera), info.readout_mode)
     detector = camera.detector(info.detector, physical_type=raw_file.ccd_type if camera.variants else None)
     if detector is None:
