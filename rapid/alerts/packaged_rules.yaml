@@ -93,6 +93,15 @@
   message: "No raws of the {detail} arrive. The camera probably writes them to a bucket or folder that is not watched."
   action: Add their location to RAPID_RAWS, or check their transfer and the permission to read them.
 
+- name: lost_notifications
+  description: >-
+    It fires when a bucket has sent notifications, but raws of two later exposures were found only by listing it. It
+    is resolved when the notifications have arrived again for a minute.
+  system: n_unannounced_exposures
+  when: {min: 2}
+  message: "Notifications of new raws in {detail} do not arrive. The raws are found by listing, a few seconds later."
+  action: Check the notifications of the bucket, and Kafka if it carries them.
+
 - name: no_image
   description: >-
     It fires when no image has arrived for the time of the longest recent exposure plus a pause of at least five

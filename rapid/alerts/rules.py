@@ -59,6 +59,7 @@ class SystemValue(StrEnum):
     N_EXPOSURES_WITHOUT_STEP = "n_exposures_without_step"
     N_MISSING_EXPOSURES = "n_missing_exposures"
     N_ABSENT_DETECTOR_KINDS = "n_absent_detector_kinds"
+    N_UNANNOUNCED_EXPOSURES = "n_unannounced_exposures"
     N_NEW_DEAD_AMPS = "n_new_dead_amps"
     DISK_FREE_PERCENT = "disk_free_percent"
     N_TREND_ALARMS = "n_trend_alarms"

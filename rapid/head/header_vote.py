@@ -19,9 +19,6 @@ SHARED_FIELDS = {
 }
 """The fields that are equal in all raws of any camera's exposure, with their names for users."""
 
-OWN_FIELDS = frozenset({"detector", "detector_name", "detector_serial", "wcs", "sensor_temperature_c", "dark_time_s"})
-"""The fields that may differ from one detector to the next."""
-
 MAX_CANDIDATES = 8
 """Number of different headers that are kept. Where each detector has its own times, no two are equal."""
 
@@ -38,10 +35,11 @@ class HeaderVote:
 
     def add(self, raw: RawHeader) -> None:
         """Count a raw, and choose the winner again."""
-        claim = hash(repr([value for name, value in vars(raw.info).items() if name not in OWN_FIELDS]))
+        claim = hash(repr(raw.info.list_exposure_values()))
         self._claim_by_file[raw.info.detector, raw.info.is_guider] = claim
-        if raw.info.detector <= self._raw_by_claim.get(claim, raw).info.detector:
-            self._raw_by_claim[claim] = raw
+        # A claim is represented by a header that was really read, and among those by that of the first detector.
+        candidates = raw, self._raw_by_claim.get(claim, raw)
+        self._raw_by_claim[claim] = min(candidates, key=lambda other: (other.is_shared, other.info.detector))
 
         n_votes = Counter(self._claim_by_file.values())
         ranked = sorted(self._raw_by_claim.items(), key=lambda item: _rank(item[1].info, n_votes[item[0]]))
@@ -69,6 +67,5 @@ def _count_values(claims: list[ExposureInfo], name: str) -> int:
 
 def _rank(info: ExposureInfo, n_votes: int) -> tuple[int, ...]:
     """Return a sort key that puts the most credible header first."""
-    lacks_telescope = info.ra_deg is None and info.elevation_deg is None
     n_empty = sum(value is None for value in vars(info).values())
-    return info.is_guider, lacks_telescope, -n_votes, len(info.header_conflicts), n_empty, info.detector
+    return info.is_guider, info.lacks_telescope, -n_votes, len(info.header_conflicts), n_empty, info.detector

@@ -64,6 +64,7 @@ def _open_source(
 ) -> "RawSource":
     """Return the source of raws: directories, buckets, or a Butler repository into which they are ingested."""
     from rapid.outside.arrival.recent_nights import skip_older
+    from rapid.outside.arrival.shared_headers import EXPOSURE_KEYS
     from rapid.outside.arrival.source import open_source
 
     is_done: IsProcessedCheck = enqueued_raws.is_processed
@@ -78,6 +79,7 @@ def _open_source(
             get_oldest_night=get_oldest_night,
             read_enqueued_raws=enqueued_raws.list_enqueued_in_night,
             reads_ends_only=True,
+            shares_headers=default_pipeline_registry().find_routing_keys(camera.name) <= EXPOSURE_KEYS,
         )
     from rapid.ingest.butler_source import ButlerSource
 
@@ -124,7 +126,7 @@ async def run_head(
     from rapid.head.services.protocol import ServiceSettings
     from rapid.outside.arrival.bucket import BucketSource
     from rapid.outside.arrival.recent_nights import RecentNightsSource
-    from rapid.outside.arrival.source import MergedSource
+    from rapid.outside.arrival.source import MergedSource, list_buckets
     from rapid.stores.results.control_log import ControlLog
     from rapid.system.alerts import make_alert_settings
     from rapid.system.camera_definitions import store_definition
@@ -148,6 +150,7 @@ async def run_head(
 
         routers = (notify_router(source),)
         raws_relay = make_raws_relay(settings, camera, source)
+    buckets = list_buckets(source)
     if get_oldest_night:
         source = RecentNightsSource(source, get_oldest_night)
     async with open_async_job_queue(settings, stop) as job_queue:
@@ -177,6 +180,7 @@ async def run_head(
                 control_backup=ControlBackup(control, ControlLog(results.engine)),
                 rubintv=RubinTVCommands(job_queue, settings.redis_url, control) if settings.rubintv else None,
                 answers_ocps=settings.has_duty(Duty.REQUESTS),
+                buckets=buckets,
                 build_calibs=settings.build_calibs,
                 gaia=_open_gaia_cache(settings),
                 make_cleanup=lambda results: _make_cleanup(settings, camera, results),

@@ -87,6 +87,11 @@ class RawWcs(FiniteFrozenModel):
 
 _DETECTOR_FIELDS = {"detector", "detector_name", "is_guider", "detector_serial"}
 
+DETECTOR_VALUES = frozenset(
+    {"detector", "detector_name", "detector_serial", "wcs", "sensor_temperature_c", "dark_time_s"}
+)
+"""The fields of `ExposureInfo` that may differ from one detector of an exposure to the next."""
+
 
 class ExposureInfo(FrozenModel):
     """The metadata of one exposure, and the detector whose raw it was read from."""
@@ -190,6 +195,15 @@ class ExposureInfo(FrozenModel):
     def is_anonymous_guider(self) -> bool:
         """Whether it is a guider file whose header lacks the type or the start of its exposure."""
         return self.is_guider and (self.begin is None or self.image_type is ImageType.UNKNOWN)
+
+    @property
+    def lacks_telescope(self) -> bool:
+        """Whether the header has none of the telescope's positions."""
+        return self.ra_deg is None and self.elevation_deg is None
+
+    def list_exposure_values(self) -> list[object]:
+        """Return the values that all raws of an exposure have in common, if their headers agree."""
+        return [value for name, value in vars(self).items() if name not in DETECTOR_VALUES]
 
     def to_stored(self) -> dict[str, Any]:
         """Return the exposure's metadata as it is stored with results (``info``): JSON, without the detector's fields."""

@@ -339,6 +339,10 @@ class PipelineRegistry(FrozenModel):
         names = dict.fromkeys(rule.pipeline for rule in self.rules if rule.is_for_camera(camera))
         return tuple(pipeline for name in names if (pipeline := self.get(name)) is not None)
 
+    def find_routing_keys(self, camera: str) -> set[str]:
+        """Return the header keys on which the choice of pipelines depends, for the images of a camera."""
+        return {key for rule in self.rules if rule.is_for_camera(camera) and not rule.guider for key in rule.header}
+
     @property
     def names(self) -> tuple[str, ...]:
         """Names of all pipelines, sorted."""

@@ -1,4 +1,4 @@
-"""Measure the system values that alert rules use: disk space, trend alarms, Redis's eviction policy and absent detectors."""
+"""Measure the system values that alert rules use, such as disk space, trend alarms and absent detectors."""
 
 import shutil
 import time
@@ -11,6 +11,7 @@ from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.times import as_utc
 from rapid.head.exposures import ArrivingExposure
+from rapid.outside.arrival.bucket import BucketSource
 from rapid.stores.alerts.models import Reading
 from rapid.stores.results.store import ResultsStore
 
@@ -61,6 +62,14 @@ def read_trend_alarms(results: ResultsStore, camera: str, now: datetime) -> dict
         day: Reading(at=now, value=len(alarms), detail=max(alarms, key=lambda alarm: alarm.significance).text)
         for day, alarms in by_day.items()
     }
+
+
+def measure_lost_notifications(buckets: Iterable[BucketSource], now: datetime) -> Reading:
+    """Return the highest number of unannounced exposures in any bucket, and the names of the buckets that have some."""
+    now_s = time.monotonic()
+    counts = {bucket.location.bucket: bucket.unannounced.count_exposures(now_s) for bucket in buckets}
+    names = [name for name, n_exposures in counts.items() if n_exposures]
+    return Reading(at=now, value=max(counts.values(), default=0), detail=" and ".join(names))
 
 
 def measure_absent_kinds(

@@ -38,6 +38,7 @@ from rapid.head.alerts.settings import AlertSettings
 from rapid.head.alerts.system_values import (
     MAX_ALARM_AGE,
     measure_absent_kinds,
+    measure_lost_notifications,
     read_eviction_policy,
     read_free_disk_space,
     read_trend_alarms,
@@ -279,6 +280,8 @@ class AlertService(LeaderService):
                     self._camera, self._recent_exposures.all(), now, missing_after_s=self._settings.missing_after_s
                 )
                 self._monitor.engine.set_system_value(SystemValue.N_ABSENT_DETECTOR_KINDS, {"": absent})
+                unannounced = measure_lost_notifications(self._context.settings.buckets, now)
+                self._monitor.engine.set_system_value(SystemValue.N_UNANNOUNCED_EXPOSURES, {"": unannounced})
                 rule_errors = [
                     f"{rule}: {reason}" for rule, reason in sorted(self._external_reader.errors_by_rule.items())
                 ]

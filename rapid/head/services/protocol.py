@@ -5,7 +5,7 @@ Redis and the results store alone. To add one, subclass `LeaderService` and list
 """
 
 from abc import ABC, abstractmethod
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from pathlib import Path
@@ -28,6 +28,7 @@ from rapid.head.requests.open_requests import OpenRequests
 from rapid.stores.results.store import ResultsStore
 
 if TYPE_CHECKING:
+    from rapid.outside.arrival.bucket import BucketSource
     from rapid.outside.gaia.cache import GaiaCache
     from rapid.stores.retention.cleanup import Cleanup
 
@@ -44,6 +45,8 @@ class ServiceSettings:
         The stores and limits of analyses; None refuses requests for them.
     answers_ocps
         Whether to answer the requests that come through OCPS, in Redis lists or as jobs.
+    buckets
+        The watched buckets, whose lost notifications raise an alert.
     build_calibs
         Whether to build calibs automatically from calibration sequences.
     control_backup
@@ -63,6 +66,7 @@ class ServiceSettings:
     alerts: AlertSettings | None = None
     analyses: AnalysisSettings | None = None
     answers_ocps: bool = True
+    buckets: "Sequence[BucketSource]" = ()
     build_calibs: bool = True
     control_backup: ControlBackup | None = None
     gaia: "GaiaCache | None" = None

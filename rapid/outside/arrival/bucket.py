@@ -1,8 +1,8 @@
 """Watch an S3 bucket for raws: event notifications announce them, and listings find any that were missed.
 
 S3 shows an object only after its upload has ended, so every visible object is complete. Notifications may be lost,
-repeated or late. Listings find the missed objects; without any notifications they run every few seconds. A *sidecar* is
-the file ``*_expectedSensors.json``, which lists the detectors of an exposure.
+repeated or late. Listings find the missed objects; while notifications are absent or being lost, they run every few
+seconds. A *sidecar* is the file ``*_expectedSensors.json``, which lists the detectors of an exposure.
 """
 
 import asyncio
@@ -23,6 +23,7 @@ import structlog
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
+from rapid.definitions.exposure.naming import is_expected_sensors
 from rapid.errors import NotFoundError, RawError, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.bucket_listing import (
@@ -35,6 +36,7 @@ from rapid.outside.arrival.bucket_listing import (
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner
 from rapid.outside.arrival.listing_cost import ListingDurationEstimator
+from rapid.outside.arrival.lost_notifications import UnannouncedRaws
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
 from rapid.outside.arrival.notification import EventOrderFilter, NotificationReceipt, ObjectCreated, parse_notification
 from rapid.outside.arrival.range_reader import (
@@ -44,6 +46,7 @@ from rapid.outside.arrival.range_reader import (
     read_raw_header,
     read_sidecar,
 )
+from rapid.outside.arrival.shared_headers import SharedHeaders
 from rapid.outside.arrival.stacks import find_repetition, sample_neighbours
 from rapid.outside.arrival.undated_files import number_by_time
 from rapid.stores.products.s3 import (
@@ -60,6 +63,9 @@ log = structlog.get_logger()
 
 POLL_S = 2.0
 """Time between listings while no notifications arrive [s]."""
+
+NEWEST_LISTINGS_PER_INTERVAL = 4
+"""Number of listings of the newest exposures between two full listings. They show soon when notifications stop."""
 
 LISTING_PAUSE_FACTOR = 5
 """Minimum pause after a full listing, as a multiple of its duration. A night of 200 000 objects takes seconds to list."""
@@ -115,6 +121,15 @@ class BucketSource:
         As for `rapid.outside.arrival.source.open_source`.
     reads_ends_only
         Whether two requests may do for a raw; see `rapid.outside.arrival.range_reader.read_header_from_ends`.
+    shares_headers
+        Whether a few headers may do for an exposure; see `rapid.outside.arrival.shared_headers`.
+
+    Attributes
+    ----------
+    has_notifications
+        Whether any notification has arrived.
+    unannounced
+        The raws that listings have found since then, although they should have been announced.
     """
 
     def __init__(
@@ -128,6 +143,7 @@ class BucketSource:
         secret: str | None = None,
         is_done: IsProcessedCheck | None = None,
         reads_ends_only: bool = False,
+        shares_headers: bool = False,
         read_enqueued_raws: EnqueuedRawsReader | None = None,
     ) -> None:
         self.location = location
@@ -141,10 +157,12 @@ class BucketSource:
         is_foreign = camera is not None and not has_rubin_headers(camera)
         self._numbers = SequenceNumberAssigner(camera, read_enqueued_raws) if camera and is_foreign else None
         self._numbers_lock = threading.Lock()
+        self._shared_headers = SharedHeaders(camera) if camera and shares_headers and not is_foreign else None
         self._filter = ArrivalFilter()
         self._watcher: _BucketWatcher | None = None
         self._lock = threading.Lock()
         self.has_notifications = False
+        self.unannounced = UnannouncedRaws()
 
     async def arrivals(self) -> AsyncIterator[Arrival]:
         """Yield arrivals: first the existing raws, newest exposure first, then new ones.
@@ -152,6 +170,7 @@ class BucketSource:
         Every call starts from the beginning. If the bucket is unavailable, the watcher retries and loses nothing.
         """
         self._filter = ArrivalFilter()
+        self.unannounced = UnannouncedRaws()
         watcher = _BucketWatcher(self, asyncio.get_running_loop())
         with self._lock:
             self._watcher = watcher
@@ -204,8 +223,10 @@ class BucketSource:
         # With a fingerprint, listings would number the raws of one second, which this source does not do.
         return (raw if raw.has_stand_in_id else replace(raw, fingerprint=None)).select_by_uri(uri)
 
-    def inspect(self, entry: ListedObject) -> _InspectedObject:
+    def inspect(self, entry: ListedObject, *, may_share: bool = False) -> _InspectedObject:
         """Read the headers of a raw, or the content of a sidecar. A listed raw that is already processed is not read.
+
+        With ``may_share``, a raw may get the header of its exposure instead.
 
         Raises
         ------
@@ -222,7 +243,7 @@ class BucketSource:
         try:
             if entry.size_bytes is None or not entry.etag:
                 entry = self._head_object(entry.key)
-            inspected_object = self._read(entry, kind, uri)
+            inspected_object = self._read(entry, kind, uri, may_share=may_share)
             if inspected_object.problem is not None and not entry.is_listed:
                 # Some servers notify a wrong size (0, or that of one upload part): get the real size before quarantining.
                 current_entry = self._head_object(entry.key)
@@ -233,7 +254,8 @@ class BucketSource:
 
     def inspect_arrival(self, entry: ListedObject) -> _InspectedObject:
         """Return the result of `inspect`, with a stack as a problem if its sub-frames are in the bucket too."""
-        inspected, lister = self.inspect(entry), functools.partial(list_folder, self.location)
+        inspected = self.inspect(entry, may_share=True)
+        lister = functools.partial(list_folder, self.location)
         keys = sample_neighbours(entry.key, self.location.path, lister, self._camera)
         try:
             problem = find_repetition(inspected.header, (self.inspect(ListedObject(key)).header for key in keys))
@@ -251,7 +273,7 @@ class BucketSource:
             raise NotS3Error(reason="no size")
         return ListedObject(key, size_bytes, str(response.get("ETag", "")).strip('"'))
 
-    def _read(self, entry: ListedObject, kind: FileKind, uri: str) -> _InspectedObject:
+    def _read(self, entry: ListedObject, kind: FileKind, uri: str, *, may_share: bool = False) -> _InspectedObject:
         header, sensors, read_error = None, None, None
         data = RangedBytes(entry.size_bytes or 0, functools.partial(self._fetch, entry.key), ahead=64 * 1024)
         try:
@@ -262,7 +284,11 @@ class BucketSource:
                     with self._numbers_lock:
                         header = self._numbers.assign(header)
             elif kind is FileKind.RAW:
-                header = self._read_raw_header(data, uri=uri, camera=self._camera)
+                read = functools.partial(self._read_raw_header, data, uri=uri, camera=self._camera)
+                if self._shared_headers and may_share:
+                    header = self._shared_headers.get_header(RawVersion(uri, len(data), entry.etag), read)
+                else:
+                    header = read()
             else:
                 sensors = read_sidecar(data)
         except RawError as error:
@@ -307,8 +333,16 @@ class BucketSource:
 
     @property
     def full_listing_interval_s(self) -> float:
-        """Time between two listings [s]. It is at most `POLL_S` as long as no notifications arrive."""
-        return self._full_listing_interval_s if self.has_notifications else min(POLL_S, self._full_listing_interval_s)
+        """Time between two full listings [s]. It is at most `POLL_S` while notifications are absent or being lost."""
+        if self.has_notifications and not self.unannounced:
+            return self._full_listing_interval_s
+        return min(POLL_S, self._full_listing_interval_s)
+
+    @property
+    def newest_listing_interval_s(self) -> float:
+        """Time between two listings of the newest exposures [s]."""
+        interval_s = self.full_listing_interval_s
+        return max(interval_s / NEWEST_LISTINGS_PER_INTERVAL, min(POLL_S, interval_s))
 
 
 class _BucketWatcher:
@@ -330,7 +364,8 @@ class _BucketWatcher:
         self._listing_duration_s = 0.0
         self._listing_cost = ListingDurationEstimator()
         self._next_full_listing_s = 0.0
-        self._next_newest_listing_s = time.monotonic() + source.full_listing_interval_s
+        self._next_newest_listing_s = time.monotonic() + source.newest_listing_interval_s
+        self._has_listed_all = False
         self._wake = asyncio.Event()
 
     def add_from_thread(self, created: list[ObjectCreated]) -> None:
@@ -344,12 +379,27 @@ class _BucketWatcher:
             log.warning(
                 "too many announced objects are waiting; listings will find the others", limit=MAX_NOTIFIED_OBJECTS
             )
-            self._source.has_notifications = False
-            self._next_newest_listing_s = min(self._next_newest_listing_s, time.monotonic() + POLL_S)
+            self._list_soon()
+        self._source.unannounced.add_announced([event.key for event in created], time.monotonic())
         for event in created[:n_free]:
             if self._sequencers.admit(event):
                 self._notified_objects[event.key] = ListedObject(event.key, event.size_bytes, event.etag)
         self._wake.set()
+
+    def _list_soon(self) -> None:
+        soon_s = time.monotonic() + POLL_S
+        self._next_newest_listing_s = min(self._next_newest_listing_s, soon_s)
+        self._next_full_listing_s = min(self._next_full_listing_s, soon_s)
+
+    def _note_unannounced(self, listed_objects: list[ListedObject]) -> None:
+        """Record the new raws of a listing that a notification should have named, and list again soon if there are any."""
+        if not (self._source.has_notifications and self._has_listed_all):
+            return  # They may be older than the first notification.
+        known_keys = {*self._notified_objects, *self._inspections.values()}
+        for entry in listed_objects:
+            if entry.key not in known_keys and self._is_new(entry) and not is_expected_sensors(entry.key):
+                self._source.unannounced.add_listed(entry.key, time.monotonic())
+                self._list_soon()
 
     async def next_inspected(self) -> list[_InspectedObject]:
         """Wait until a read or listing ends or is due, and return the newly inspected objects. The list may be empty."""
@@ -361,7 +411,7 @@ class _BucketWatcher:
         ):
             self._listing_chunk = self._loop.run_in_executor(self._pool, self._list_next_chunk)
         if self._newest_listing is None and now_s >= self._next_newest_listing_s:
-            self._next_newest_listing_s = now_s + self._source.full_listing_interval_s
+            self._next_newest_listing_s = now_s + self._source.newest_listing_interval_s
             self._newest_listing = self._loop.run_in_executor(self._pool, self._source.list_newest)
         for key in [key for key, due_s in self._retry_due_s.items() if due_s <= now_s]:
             del self._retry_due_s[key]
@@ -466,20 +516,25 @@ class _BucketWatcher:
             newest_listing, self._newest_listing = self._newest_listing, None
             with contextlib.suppress(StoreError, NotFoundError):  # the full listing reports the problem
                 queued_keys = {listed_object.key for listed_object in self._listed_objects}
-                self._listed_objects.extendleft(
+                new_objects = [
                     listed_object
-                    for listed_object in reversed(newest_listing.result())
+                    for listed_object in newest_listing.result()
                     if self._is_new(listed_object) and listed_object.key not in queued_keys
-                )
+                ]
+                self._note_unannounced(new_objects)
+                self._listed_objects.extendleft(reversed(new_objects))
         if self._listing_chunk is not None and self._listing_chunk.done():
             chunk, self._listing_chunk = self._listing_chunk, None
             try:
-                self._listed_objects.extend(chunk.result())
+                new_objects = chunk.result()
             except (StoreError, NotFoundError) as error:
                 log.error("bucket cannot be listed, will try again", error=error.message)
                 self._next_full_listing_s = now_s + RETRY_S
                 return
+            self._note_unannounced(new_objects)
+            self._listed_objects.extend(new_objects)
             if self._full_listing is None:
+                self._has_listed_all = True
                 cost_s = self._listing_cost.record_and_estimate_s(duration_s=self._listing_duration_s)
                 self._next_full_listing_s = now_s + max(
                     self._source.full_listing_interval_s, LISTING_PAUSE_FACTOR * cost_s

@@ -34,6 +34,8 @@ class RawHeader:
         Whether its pixels seem to be still missing, although the file has its full length.
     is_night_from_file_time
         Whether its observing day is that of the file's modification time, because neither header nor path has a date.
+    is_shared
+        Whether it was not read, but has the values of its exposure; see `rapid.outside.arrival.shared_headers`.
     """
 
     uri: str
@@ -43,6 +45,7 @@ class RawHeader:
     fingerprint: Fingerprint | None = None
     has_unwritten_pixels: bool = False
     is_night_from_file_time: bool = False
+    is_shared: bool = False
 
     @property
     def has_stand_in_id(self) -> bool:

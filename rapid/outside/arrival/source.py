@@ -120,6 +120,7 @@ def open_source(
     excluded_folders: Iterable[Path] = (),
     read_enqueued_raws: EnqueuedRawsReader | None = None,
     reads_ends_only: bool = False,
+    shares_headers: bool = False,
 ) -> RawSource:
     """Open the directories or buckets in which raws arrive.
 
@@ -146,6 +147,8 @@ def open_source(
         Returns the raws of a night that are already enqueued, so that exposures keep the sequence numbers they were given.
     reads_ends_only
         Whether the inner headers of an object in a bucket may be skipped, because the caller reads the whole raw later.
+    shares_headers
+        Whether a few headers may stand for all science raws of a Rubin exposure in a bucket, for the same reason.
 
     Raises
     ------
@@ -153,7 +156,11 @@ def open_source(
         Raised for any other URL.
     """
     bucket = functools.partial(
-        BucketSource, n_days=n_days, get_oldest_night=get_oldest_night, reads_ends_only=reads_ends_only
+        BucketSource,
+        n_days=n_days,
+        get_oldest_night=get_oldest_night,
+        reads_ends_only=reads_ends_only,
+        shares_headers=shares_headers,
     )
     directory = functools.partial(
         DirectorySource,

@@ -110,6 +110,29 @@ async def test_without_notifications_a_listing_finds_new_raws(bucket, watch, lss
     await watched.nothing_more(2.5)
 
 
+async def test_once_a_listing_finds_an_unannounced_raw_listings_are_frequent(bucket, watch, lsstcam, monkeypatch):
+    # Only the newest exposures are listed soon. Unless that shows the loss, an older exposure is found after ten minutes.
+    monkeypatch.setattr("rapid.outside.arrival.bucket.POLL_S", 0.1)
+    monkeypatch.setattr("rapid.outside.arrival.bucket.NEWEST_LISTINGS_PER_INTERVAL", 6000)
+    bucket.put_raw(1)
+    source = BucketSource(parse_store_url(bucket.url), camera=lsstcam, full_listing_interval_s=600.0)
+    source.has_notifications = True
+    watched = watch(source)
+    await watched.count(1)
+    await watched.nothing_more()
+    assert source.full_listing_interval_s == 600.0
+
+    unannounced_keys = [f"LSSTCam/20261119/{raw_name(9)}"]
+    bucket.put(unannounced_keys[0], make_raw(9))
+    unannounced_keys.append(bucket.put_raw(2))
+    await watched.count(3)
+    assert source.full_listing_interval_s == 0.1
+
+    source.notify(make_notification(*map(bucket.record_of, unannounced_keys)))
+    await watched.nothing_more()
+    assert source.full_listing_interval_s == 600.0
+
+
 async def test_a_notification_brings_a_raw_at_once(bucket, notified_watch):
     key = bucket.put_raw(1)
     receipt = notified_watch.source.notify(make_notification(bucket.record_of(key)))

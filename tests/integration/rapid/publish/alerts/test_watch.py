@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import time
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -21,13 +22,17 @@ from rapid.head.alerts.settings import AlertSettings
 from rapid.head.alerts.watch import AlertService
 from rapid.head.exposures import RecentExposures
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
+from rapid.outside.arrival.bucket import BucketSource
+from rapid.outside.arrival.lost_notifications import MAX_DELAY_S, RECOVERY_S
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
 from rapid.stores.alerts.store import AlertStore
+from rapid.stores.products.s3 import parse_store_url
 from rapid.stores.results.models import DetectorStatus
 from rapid.stores.trends.alarms import AlarmStore
 from tests.integration.rapid.outside.kafka.conftest import Broker
 from tests.integration.rapid.publish.alerts.conftest import CAMERA, EXAMPLE_RULES, make_judged_summary
+from tests.support.raws import raw_name
 from tests.support.telemetry import WIND, write_series
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import TIMEOUT_S
@@ -53,13 +58,13 @@ class AlertHarness:
         self.store = AlertStore(results.engine)
         self._last, self._heard = "0-0", []
 
-    def head(self, text: str = "", arriving=None, **sources):
+    def head(self, text: str = "", arriving=None, buckets=(), **sources):
         settings = AlertSettings(self._read(text).alerts, measure_interval_s=0.1, startup_grace_s=0.0, **sources)
         context = LeaderContext(
             CAMERA,
             self.board,
             self.results,
-            settings=ServiceSettings(alerts=settings),
+            settings=ServiceSettings(alerts=settings, buckets=buckets),
             exposures=arriving or RecentExposures(),
         )
         return background_tasks(AlertService(context).run())
@@ -164,6 +169,17 @@ async def test_a_kind_of_ccd_that_never_arrives_raises_an_alert_until_it_does(ni
         assert text.startswith("No raws of the wavefront sensors arrive. The camera probably writes them to a bucket")
         exposure.uris[191, False] = "raw"
         await night.wait_for_alert("absent_detectors", "resolve")
+
+
+async def test_lost_notifications_raise_an_alert_until_they_arrive_again(night):
+    buckets = [BucketSource(parse_store_url(f"s3://{name}")) for name in ("science", "corners")]
+    for seq_num in (1, 2):
+        buckets[1].unannounced.add_listed(raw_name(seq_num), time.monotonic() - MAX_DELAY_S)
+    async with night.head(buckets=buckets):
+        text = (await night.wait_for_alert("lost_notifications")).trouble.text
+        assert text.startswith("Notifications of new raws in corners do not arrive.")
+        buckets[1].unannounced.add_announced([raw_name(3)], time.monotonic() + RECOVERY_S)
+        await night.wait_for_alert("lost_notifications", "resolve")
 
 
 async def test_an_announced_visit_is_missing_once_a_later_one_has_arrived(results):

@@ -1,0 +1,131 @@
+"""Spare the head most headers of an exposure, because the key of a Rubin raw already names its exposure and CCD.
+
+The first few science raws of each exposure are read. If they agree, the others are given the same metadata without being
+read. Whatever is unusual about an object or its exposure makes the head read it after all. The worker reads each header
+in any case, and fails the job of a raw that is damaged or is not what its name says.
+"""
+
+import threading
+from collections.abc import Callable
+from dataclasses import dataclass, field
+
+from rapid.base.runtime.lru_cache import LruCache
+from rapid.definitions.camera.models import Camera, Detector
+from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
+from rapid.definitions.exposure.models import DETECTOR_VALUES
+from rapid.definitions.exposure.naming import parse_raw_name
+from rapid.outside.arrival.models import RawHeader, RawVersion
+from rapid.outside.arrival.range_reader import MIN_SIZE_FRACTION
+
+EXPOSURE_KEYS = frozenset(
+    {
+        *("INSTRUME", "OBSID", "DAYOBS", "SEQNUM", "CONTRLLR", "GROUPID", "CURINDEX", "MAXINDEX"),
+        *("IMGTYPE", "TESTTYPE", "PROGRAM", "REASON", "OBJECT", "OBSANNOT"),
+        *("EXPTIME", "SHUTTIME", "FILTER", "FILTBAND", "FOCUSZ"),
+        *("RA", "DEC", "ROTPA", "ELSTART", "AZSTART", "AMSTART", "TRACKSYS", "VIGNETTE"),
+    }
+)
+"""Header keys that have one value for a whole exposure. Rules can route by them without the header of each CCD."""
+
+N_SAMPLES = 3
+"""Number of headers that must agree. Single CCDs of real exposures have lacked the telescope's values."""
+
+SAMPLE_TIMEOUT_S = 0.5
+"""Maximum time for which a raw waits for the samples [s], so that a slow object does not hold up its exposure."""
+
+N_REMEMBERED_EXPOSURES = 40
+"""Number of exposures whose samples are kept. A raw of an older exposure is read."""
+
+
+@dataclass
+class _ExposureSample:
+    """What is known about the science raws of one exposure in one folder."""
+
+    raws: list[RawHeader] = field(default_factory=list)
+    """The first headers that were read."""
+    min_size_bytes: float = float("inf")
+    """Size of the smallest raw that was read and found complete."""
+    etags: dict[int, str] = field(default_factory=dict)
+    """The ETag of each detector's raw, which shows when one is uploaded again."""
+    n_reading: int = 0
+    is_disputed: bool = False
+    """Whether all further headers must be read."""
+
+    @property
+    def is_confirmed(self) -> bool:
+        """Whether the headers that were read speak for the other raws."""
+        return len(self.raws) >= N_SAMPLES and not self.is_disputed
+
+    @property
+    def is_awaiting_reads(self) -> bool:
+        """Whether the reads that are under way can confirm the sample, so that no other raw needs to be read."""
+        return not self.is_disputed and len(self.raws) < N_SAMPLES <= len(self.raws) + self.n_reading
+
+    def looks_complete(self, size_bytes: int) -> bool:
+        """Return whether a raw has a whole number of FITS blocks, and is not much smaller than the complete ones."""
+        return size_bytes % BLOCK_BYTES == 0 and size_bytes >= MIN_SIZE_FRACTION * self.min_size_bytes
+
+    def add(self, raw: RawHeader, size_bytes: int) -> None:
+        """Add a raw that was read, and compare it with the first one."""
+        self.min_size_bytes = min(self.min_size_bytes, size_bytes)
+        if len(self.raws) < N_SAMPLES:
+            self.raws.append(raw)
+
+        is_incomplete = raw.info.image_type.is_sky and raw.info.lacks_telescope
+        if is_incomplete or _list_exposure_values(raw) != _list_exposure_values(self.raws[0]):
+            self.is_disputed = True
+
+
+class SharedHeaders:
+    """The samples of the recent exposures of a camera. It may be used from any thread."""
+
+    def __init__(self, camera: Camera) -> None:
+        self._camera = camera
+        self._samples: LruCache[str, _ExposureSample] = LruCache(N_REMEMBERED_EXPOSURES)
+        self._changed = threading.Condition()
+
+    def get_header(self, version: RawVersion, read: Callable[[], RawHeader]) -> RawHeader:
+        """Return the header that a raw shares with its exposure, or else the result of ``read``."""
+        name = parse_raw_name(version.uri)
+        detector = self._camera.by_name.get(name.detector_name or "") if name else None
+        if name is None or detector is None or detector.id not in self._camera.science_ids:
+            return read()
+        # Only the observatory's own form of a name is trusted, and not that of a copy or of a guider file.
+        prefix = version.uri.removesuffix(f"_{detector.name}.fits")
+        if not prefix.endswith(f"/{name.obs_id}"):
+            return read()
+
+        with self._changed:
+            sample = self._samples.get(prefix) or _ExposureSample()
+            self._samples[prefix] = sample
+            if sample.etags.setdefault(detector.id, version.mtime_or_etag) != version.mtime_or_etag:
+                sample.is_disputed = True  # The exposure may have been taken again under the same name.
+            self._changed.wait_for(lambda: not sample.is_awaiting_reads, SAMPLE_TIMEOUT_S)
+            if sample.is_confirmed and sample.looks_complete(version.size_bytes):
+                return _share_header(sample.raws[0], version.uri, detector)
+            sample.n_reading += 1
+
+        try:
+            raw = read()
+            is_as_named = (raw.info.exposure_id, raw.info.detector) == (name.exposure_id, detector.id)
+            with self._changed:
+                if is_as_named and not raw.info.is_guider:
+                    sample.add(raw, version.size_bytes)
+                else:
+                    sample.is_disputed = True
+            return raw
+        finally:
+            with self._changed:
+                sample.n_reading -= 1
+                self._changed.notify_all()
+
+
+def _list_exposure_values(raw: RawHeader) -> list[object]:
+    return [*raw.info.list_exposure_values(), *(raw.header.get(key) for key in EXPOSURE_KEYS)]
+
+
+def _share_header(sample: RawHeader, uri: str, detector: Detector) -> RawHeader:
+    """Return the header of a raw that is not read: the exposure's values, and none of the sample's detector."""
+    own_values = dict.fromkeys(DETECTOR_VALUES) | {"detector": detector.id, "detector_name": detector.name}
+    cards = {key: sample.header[key] for key in EXPOSURE_KEYS if key in sample.header}
+    return RawHeader(uri, sample.info.model_copy(update=own_values), cards, is_shared=True)
