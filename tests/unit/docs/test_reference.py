@@ -1,13 +1,16 @@
 """The generated reference is current, and all files agree on the version."""
 
 import difflib
+import inspect
 import re
 import tomllib
+from importlib import import_module
 
 import pytest
 import yaml
 from docs.generate import COMMAND, REFERENCE, SECTIONS, render_page
 from docs.generate.markdown import format_table, format_text
+from docs.generate.python_api import PACKAGES, list_public_modules
 
 import rapid
 from rapid.alerts.site_file import load_alerts
@@ -39,6 +42,32 @@ def test_a_generated_page_is_current(name):
         pytest.fail(
             "\n".join([f"docs/reference/{SECTIONS[name]} is out of date. Run `{COMMAND}`.", *changes]), pytrace=False
         )
+
+
+def list_methods(cls):
+    """Yield each public method or property that a class has from this project, with the class that defines it."""
+    for base in cls.__mro__:
+        if base.__module__.split(".")[0] in PACKAGES:
+            seen = []  # A former name follows the present one.
+            for name, member in vars(base).items():
+                is_field = name in inspect.get_annotations(base) or inspect.ismemberdescriptor(member)
+                if hasattr(member, "__get__") and not (is_field or member in seen or name.startswith(("_", "model_"))):
+                    seen.append(member)
+                    yield base.__name__, name
+
+
+def test_the_python_reference_has_every_public_method():
+    page = (REFERENCE / SECTIONS["python_api"]).read_text(encoding="utf-8")
+    modules = map(import_module, list_public_modules())
+    members = [(name, getattr(module, name)) for module in modules for name in module.__all__]
+    is_described = {
+        f"{name}.{method}": f"#### `{name}.{method}`" in page or f"#### `{owner}.{method}`" in page
+        for name, cls in members
+        if inspect.isclass(cls)
+        for owner, method in list_methods(cls)
+    }
+    assert is_described["Request.wait"]
+    assert [name for name, is_there in is_described.items() if not is_there] == []
 
 
 def test_a_help_text_is_not_read_as_markup():
