@@ -1,16 +1,20 @@
-"""Compare fitted wavefronts and the sources of difference images with the truth of their simulations.
+"""Compare measurements, fitted wavefronts and the sources of difference images with the truth of their simulations.
 
     python bench/bench_accuracy.py
     python bench/bench_accuracy.py wavefronts --n 30
+    MINI_DONUTS_CHECKOUT=FOLDER python bench/bench_accuracy.py real-stars
 
 The simulations are those of the unit tests, with other seeds. The donuts are traced through the telescope as built, and
-are also fitted by danish, with the options that the observatory's ``ts_wep`` gives it.
+are also fitted by danish, with the options that the observatory's ``ts_wep`` gives it. The real stars are those of
+LSSTCam's CCDs that people have labelled, in a checkout of ``PFLeget/miniDonutsAnnotation``.
 """
 
 import argparse
+import os
 import sys
 import tempfile
 import time
+from collections import Counter
 from pathlib import Path
 
 import numpy as np
@@ -136,9 +140,35 @@ def measure_differences(n_exposures: int) -> None:
     print(f"median error of the fluxes: {100 * (np.median(flux_e) / scene.FLUX_E - 1):+.1f} %")
 
 
+def measure_quick_look(n_exposures: int) -> None:
+    """Print the errors of calibrated pixels, gains and the measurements of stars."""
+    from measurement_errors import measure_all
+
+    measure_all(n_exposures, FIRST_SEED)
+
+
+def judge_real_stars(_n_exposures: int) -> None:
+    """Print the grades and main causes of real CCDs, by the label that people gave them."""
+    from tests.support.real_stars import paste_stars, read_ccds
+    from tests.unit.payloads.verdict.test_real_stars import judge_alone
+
+    if not os.environ.get("MINI_DONUTS_CHECKOUT"):
+        print("The real stars need MINI_DONUTS_CHECKOUT.")
+        return
+    for label in ("bad", "good"):
+        verdicts = [judge_alone(paste_stars(ccd.stamps), ccd.detector) for ccd in read_ccds(label)]
+        counts = Counter(f"{verdict.judgement} ({verdict.main_cause or 'no cause'})" for verdict in verdicts)
+        print(f"{len(verdicts)} CCDs labelled {label}:", ", ".join(f"{n} {text}" for text, n in counts.most_common()))
+
+
 def main() -> None:
-    """Measure one part, or both."""
-    parts = {"wavefronts": measure_wavefronts, "differences": measure_differences}
+    """Measure one part, or all."""
+    parts = {
+        "quick-look": measure_quick_look,
+        "real-stars": judge_real_stars,
+        "wavefronts": measure_wavefronts,
+        "differences": measure_differences,
+    }
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("part", nargs="?", choices=parts, help="Measure only this part.")
     parser.add_argument("--n", type=int, default=10, help="Number of pairs of donuts, and of exposures.")
