@@ -56,6 +56,21 @@ def test_a_guide_leaves_the_exceptions_to_the_reference():
     assert {name: n for name, n in n_words.items() if n > MAX_WORDS_OF_A_GUIDE} == {}
 
 
+def find_numbers(text: str) -> set[str]:
+    return set(re.findall(r"(?<![\w.])\d+(?:\.\d+)?", text))
+
+
+def test_each_figure_of_the_readme_is_in_the_section_of_the_benchmarks_that_it_links():
+    sections = re.findall(r"^## (.+)\n((?:(?!## ).*\n)+)", TEXT_BY_PAGE[DOCS / "reference/benchmarks.md"], re.MULTILINE)
+    text_by_anchor = {title.lower().replace(" ", "-"): text for title, text in sections}
+    table = TEXT_BY_PAGE[ROOT / "README.md"].partition("## Figures\n\n")[2].partition("\n\n")[0]
+    rows = table.splitlines()[2:]
+    assert rows
+    for row in rows:
+        anchor, result = re.fullmatch(r"\| \[.+\]\(docs/reference/benchmarks.md#(.+)\) \| (.+) \|", row).groups()
+        assert find_numbers(result) - find_numbers(text_by_anchor[anchor]) == set(), row
+
+
 def test_the_architecture_names_folders_that_exist():
     paths = re.findall(r"`((?:rapid|payloads|replay|k8s)/[\w/.]*)`", TEXT_BY_PAGE[DOCS / "explanation/architecture.md"])
     assert len(paths) > 50
