@@ -32,10 +32,15 @@ class VisitPipelineStep:
     """The summary step for pipelines whose ``butler_pipeline`` payload has a ``visit_pipeline`` setting.
 
     Create it in the role's event loop, and call it from other threads.
+
+    Parameters
+    ----------
+    memory_mb
+        Memory that the child process may allocate; None for no limit.
     """
 
-    def __init__(self, products_url: str) -> None:
-        self._products_url = products_url
+    def __init__(self, products_url: str, *, memory_mb: int | None = None) -> None:
+        self._common_fields = {"products": products_url, "memory_mb": memory_mb}
         self._loop = asyncio.get_running_loop()
         self._process = LineProcess("rapid.gather.visit_process", timeout_s=PROCESS_TIMEOUT_S)
         self._slots = asyncio.Semaphore(MAX_PENDING_EXPOSURES)
@@ -48,7 +53,7 @@ class VisitPipelineStep:
             return
         for step in pipeline.steps:
             if step.payload == "butler_pipeline" and step.config.get("visit_pipeline"):
-                request = {"config": step.config, "summary": summary.model_dump_json(), "products": self._products_url}
+                request = {"config": step.config, "summary": summary.model_dump_json(), **self._common_fields}
                 call = self._run_task(json.dumps(request), pipeline.time_limit_s)
                 response = asyncio.run_coroutine_threadsafe(call, self._loop).result()
                 summary.metrics |= response["metrics"]

@@ -1,6 +1,7 @@
 """The child process that runs visit-level pipelines of the LSST Science Pipelines for `rapid.gather.visit_pipeline`."""
 
 import json
+import resource
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
@@ -30,6 +31,8 @@ class VisitResults:
 def handle_request(line: str) -> str:
     """Run the pipeline for a request in JSON, and return the metrics and the keys of the new products as JSON."""
     request = json.loads(line)
+    if memory_mb := request.get("memory_mb"):
+        _limit_memory(memory_mb)
     summary = ExposureSummary.model_validate_json(request["summary"])
     try:
         config, pipeline = _open_pipeline(json.dumps(request["config"]))
@@ -44,6 +47,13 @@ def handle_request(line: str) -> str:
     except RapidError as error:
         return json.dumps({"metrics": {NOTE_METRIC: error.message}})
     return json.dumps({"metrics": results.metrics, "products": keys})
+
+
+def _limit_memory(memory_mb: int) -> None:
+    """Make further allocations fail beyond a limit. At a container's own limit, the kernel would kill the gather too."""
+    # Unlike RLIMIT_AS, this counts neither libraries nor address space that is only reserved.
+    _, hard_limit = resource.getrlimit(resource.RLIMIT_DATA)
+    resource.setrlimit(resource.RLIMIT_DATA, (memory_mb * 10**6, hard_limit))
 
 
 @lru_cache(maxsize=4)

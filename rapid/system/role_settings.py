@@ -169,6 +169,11 @@ class RoleSettings(Settings, DisplayOptions):
         description="Time budget for an exposure's joint wavefront fits. No further fit starts after it [s].",
     )
     wavefront_pairs: int = Field(default=3, ge=1, description="Number of donut pairs fitted per corner or detector.")
+    visit_memory_mb: int | None = Field(
+        default=None,
+        ge=100,
+        description="Memory that the process of a gather's `visit_pipeline` may allocate [MB]; unlimited if unset.",
+    )
     movie_period_s: float = Field(
         default=600.0, gt=0, description="Interval between updates of the current night's movie and statistics [s]."
     )

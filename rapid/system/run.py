@@ -289,7 +289,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
     wavefront = WavefrontStep(
         budget_s=settings.wavefront_budget_s, n_pairs=settings.wavefront_pairs, process=fit_process
     )
-    visits = VisitPipelineStep(settings.products)
+    visits = VisitPipelineStep(settings.products, memory_mb=settings.visit_memory_mb)
     monitor = SeeingMonitor(settings.seeing_monitor)
     monitor.start()
     probes = make_results_probe(results), make_location_probe("products store", settings.products, writes=True)

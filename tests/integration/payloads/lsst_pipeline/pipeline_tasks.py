@@ -88,6 +88,7 @@ class CompareSkiesConnections(pipe_base.PipelineTaskConnections, dimensions=("in
 
 class CompareSkiesConfig(pipe_base.PipelineTaskConfig, pipelineConnections=CompareSkiesConnections):
     n_min = pex_config.Field("Fewest detectors; the task crashes if it is negative.", dtype=int, default=1)
+    n_bytes = pex_config.Field("Size of an array that the task allocates.", dtype=int, default=0)
 
 
 class CompareSkiesTask(pipe_base.PipelineTask):
@@ -95,6 +96,7 @@ class CompareSkiesTask(pipe_base.PipelineTask):
     _DefaultName = "compareSkies"
 
     def run(self, skies):
+        np.empty(self.config.n_bytes, np.uint8)
         if self.config.n_min < 0:
             os.kill(os.getpid(), signal.SIGKILL)
         if len(skies) < self.config.n_min:

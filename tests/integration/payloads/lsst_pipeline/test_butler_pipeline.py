@@ -232,11 +232,12 @@ async def test_the_gather_runs_the_pipeline_of_the_whole_exposure_and_outlives_i
         "visit_pipeline": str(Path(PIPELINE).with_name("visit_pipeline.yaml")), "keep": ["quick_sky"],
     }  # fmt: skip
     ButlerPipeline(ButlerPipelineConfig.model_validate(config)).run(make_frame(None))
-    visits = VisitPipelineStep(str(tmp_path))
+    visits = VisitPipelineStep(str(tmp_path), memory_mb=3000)
 
-    async def gather(seq_num: int = 12, *, n_min: int = 1, time_limit_s: float = 250.0) -> dict:
-        own = {"collections": ["u/rapid/visit"], "output_run": f"u/rapid/visit{n_min}"}
-        step = Step(payload="butler_pipeline", config=config | own | {"visit_overrides": {"compare": {"n_min": n_min}}})
+    async def gather(seq_num: int = 12, *, n_min: int = 1, n_bytes: int = 0, time_limit_s: float = 250.0) -> dict:
+        own = {"collections": ["u/rapid/visit"], "output_run": f"u/rapid/visit{n_min}-{n_bytes}"}
+        own["visit_overrides"] = {"compare": {"n_min": n_min, "n_bytes": n_bytes}}
+        step = Step(payload="butler_pipeline", config=config | own)
         summit = Pipeline(name="summit", version="1", description="", steps=(step,), time_limit_s=time_limit_s)
         monkeypatch.setattr("rapid.gather.visit_pipeline.default_pipeline_registry", lambda: {"summit": summit})
         summary = make_summary(seq_num, pipeline="summit", metrics={}, n_finished=1)
@@ -248,6 +249,7 @@ async def test_the_gather_runs_the_pipeline_of_the_whole_exposure_and_outlives_i
         skipped, *done = sorted(await asyncio.gather(*(gather() for _ in range(4))), key=len)
         assert "start more gathers" in skipped["visit_pipeline_note"]
         assert done == 3 * [{"quick_visit_n": 1, "quick_visit_level": pytest.approx(SKY, abs=0.2)}]
+        assert "Unable to allocate" in (await gather(n_bytes=3 * 10**9))["visit_pipeline_note"]
         assert "nothing to process" in (await gather(13))["visit_pipeline_note"]
         assert "the task compare failed: ValueError: 1 detectors" in (await gather(n_min=2))["visit_pipeline_note"]
         assert "status -9" in (await gather(n_min=-1))["visit_pipeline_note"]
