@@ -206,6 +206,13 @@
   message: "Redis may evict jobs and requests: its maxmemory-policy is {value}."
   action: Set it to noeviction.
 
+- name: board_lost_data
+  description: It fires for half an hour after Redis has lost its data and the control state was restored.
+  system: n_recent_data_losses
+  when: {min: 1}
+  message: "Redis has lost its data. Jobs, accepted requests and control settings were restored at {detail}."
+  action: Check the Control page for the last change, and submit again any request that was not yet accepted.
+
 - name: rules_without_data
   description: It fires when a rule has been unable to get its data from telemetry or Kafka for two minutes.
   system: n_rules_without_data

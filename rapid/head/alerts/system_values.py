@@ -18,6 +18,8 @@ from rapid.stores.results.store import ResultsStore
 MAX_ALARM_AGE = timedelta(days=7)
 """Maximum age of a trend alarm (a slow change over several nights) that raises an alert. Older ones are only shown."""
 
+MAX_DATA_LOSS_AGE = timedelta(minutes=30)
+"""Time for which a loss of Redis's data is reported. It outlasts an observer's break."""
 
 KIND_NAMES = {DetectorPurpose.SCIENCE: "science CCDs", DetectorPurpose.WAVEFRONT: "wavefront sensors"}
 """The kinds that are checked. Guiders are not, because they write files only while they guide."""
@@ -31,6 +33,13 @@ def read_eviction_policy() -> RedisOperation[str]:
     reply = yield Command(("CONFIG", "GET", "maxmemory-policy"))
     fields = [item.decode() for pair in (reply.items() if isinstance(reply, dict) else [reply]) for item in pair]
     return fields[-1] if fields else "noeviction"
+
+
+def measure_data_loss(restored_at: datetime | None, now: datetime) -> Reading:
+    """Return 1 and the time of the restoration if Redis has lost its data recently, and otherwise 0."""
+    if restored_at is None or now - restored_at > MAX_DATA_LOSS_AGE:
+        return Reading(at=now, value=0)
+    return Reading(at=now, value=1, detail=f"{restored_at:%H:%M:%S} UTC")
 
 
 def read_free_disk_space(folders: Iterable[Path], now: datetime) -> dict[str, Reading]:

@@ -38,6 +38,7 @@ from rapid.head.alerts.settings import AlertSettings
 from rapid.head.alerts.system_values import (
     MAX_ALARM_AGE,
     measure_absent_kinds,
+    measure_data_loss,
     measure_lost_notifications,
     read_eviction_policy,
     read_free_disk_space,
@@ -70,6 +71,7 @@ class AlertService(LeaderService):
         self._night_states = NightStateStore(context.results.engine)
         self._settings = settings
         self._recent_exposures = context.exposures
+        self._control_backup = context.settings.control_backup
         self._monitor = AlertMonitor(context.camera, settings.rules, now=datetime.now(UTC))
         self._missing_exposure_finder = MissingExposureFinder(
             context.camera, context.results, self._recent_exposures, missing_after_s=settings.missing_after_s
@@ -262,6 +264,9 @@ class AlertService(LeaderService):
                         SystemValue.EVICTION_POLICY, await self._job_queue.connection.run(read_eviction_policy())
                     )
                     can_query_config = True
+            if self._control_backup is not None:
+                data_loss = measure_data_loss(self._control_backup.restored_at, now)
+                self._monitor.engine.set_system_value(SystemValue.N_RECENT_DATA_LOSSES, {"": data_loss})
             if time.monotonic() >= grace_end_s:
                 await self._read_night_state()  # in case its event was lost
                 visits = await self._job_queue.execute(get_announced, N_ANNOUNCED_VISITS)

@@ -9,6 +9,8 @@ import pytest
 
 from payloads.trend.models import Alarm
 from rapid.base.runtime.tasks import background_tasks
+from rapid.board.control.backup import ControlBackup
+from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.dispatch.redis_operation import Command
@@ -17,6 +19,7 @@ from rapid.board.requests.reading import read_request
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.head.alerts.arrivals import MissingExposureFinder
 from rapid.head.alerts.settings import AlertSettings
 from rapid.head.alerts.watch import AlertService
@@ -28,6 +31,7 @@ from rapid.outside.arrival.models import RawHeader
 from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.s3 import parse_store_url
+from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.models import DetectorStatus
 from rapid.stores.trends.alarms import AlarmStore
 from tests.integration.rapid.outside.kafka.conftest import Broker
@@ -50,6 +54,10 @@ def set_policy(policy: str):
     yield Command(("CONFIG", "SET", "maxmemory-policy", policy))
 
 
+def flush():
+    yield Command(("FLUSHDB",))
+
+
 class AlertHarness:
     """A job queue, and the events that a script receives from its stream."""
 
@@ -58,13 +66,13 @@ class AlertHarness:
         self.store = AlertStore(results.engine)
         self._last, self._heard = "0-0", []
 
-    def head(self, text: str = "", arriving=None, buckets=(), **sources):
+    def head(self, text: str = "", arriving=None, buckets=(), control_backup=None, **sources):
         settings = AlertSettings(self._read(text).alerts, measure_interval_s=0.1, startup_grace_s=0.0, **sources)
         context = LeaderContext(
             CAMERA,
             self.board,
             self.results,
-            settings=ServiceSettings(alerts=settings, buckets=buckets),
+            settings=ServiceSettings(alerts=settings, buckets=buckets, control_backup=control_backup),
             exposures=arriving or RecentExposures(),
         )
         return background_tasks(AlertService(context).run())
@@ -305,6 +313,21 @@ async def test_faults_of_the_system_itself_raise_alerts(night, tmp_path):
         for policy, status in (("allkeys-lru", "trigger"), ("noeviction", "resolve")):
             await night.board.connection.run(set_policy(policy))
             await night.wait_for_alert("board_evicts_keys", status)
+
+
+async def test_a_loss_of_the_data_in_redis_is_reported_for_a_while(night):
+    control = AsyncControlStore(night.board.connection, CAMERA, default_pipeline_registry())
+    backup = ControlBackup(control, ControlLog(night.results.engine))
+    await control.change({"visit_mode": "alternating"}, by="ann", door="cli")
+    await backup.restore()
+    assert backup.restored_at is None
+
+    await night.board.connection.run(flush())
+    await backup.restore()
+    async with night.head(control_backup=backup):
+        assert "has lost its data" in (await night.wait_for_alert("board_lost_data")).trouble.text
+        backup.restored_at -= timedelta(hours=1)
+        await night.wait_for_alert("board_lost_data", "resolve")
 
 
 async def test_the_alarms_of_a_day_are_one_alert_until_they_are_acknowledged(night):
