@@ -13,3 +13,9 @@ LIBPQ_TIMEOUTS: dict[str, Any] = {
 
 The times are in seconds, except for ``tcp_user_timeout``, which is in milliseconds.
 """
+
+SERVER_KEEPALIVES = (
+    "SET LOCAL tcp_keepalives_idle = 4; SET LOCAL tcp_keepalives_interval = 2; SET LOCAL tcp_keepalives_count = 3; "
+    "SET LOCAL tcp_user_timeout = 10000"
+)
+"""Statements with which the server ends the transaction of a lost machine after ten seconds, and so frees its locks."""

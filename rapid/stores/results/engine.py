@@ -63,9 +63,6 @@ def open_engine(url: str) -> sa.Engine:
         options: dict[str, Any] = (
             {"connect_args": {"timeout": BUSY_TIMEOUT_S}} if is_sqlite else {"pool_pre_ping": True}
         )
-        if parsed.drivername == "postgresql+psycopg":
-            # Behind PgBouncer the next transaction may use another connection, which lacks our prepared statements.
-            options["connect_args"] = {"prepare_threshold": None}
         engine = sa.create_engine(parsed, json_serializer=serialise_json, **options)
         limit_postgresql_waits(engine)
     except (SQLAlchemyError, ModuleNotFoundError) as error:
@@ -97,7 +94,8 @@ def _connect_with_timeouts(dialect: Any, _record: Any, arguments: Any, parameter
         return None
     from rapid.stores.results.silent_server import WatchdogConnection  # only PostgreSQL needs the driver
 
-    return WatchdogConnection.open(*arguments, **parameters)
+    # Behind PgBouncer the next transaction may use another connection, which lacks our prepared statements.
+    return WatchdogConnection.open(*arguments, **({"prepare_threshold": None} | parameters))
 
 
 def _configure_sqlite(connection: Any, _record: Any) -> None:

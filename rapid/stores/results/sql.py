@@ -17,6 +17,7 @@ from rapid.base.text.json_text import replace_non_finite
 from rapid.definitions.exposure.ids import list_id_ranges
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import BadRecordError, NotFoundError, StoreError
+from rapid.stores.results.connection_timeouts import SERVER_KEEPALIVES
 
 Record = TypeVar("Record", bound=BaseModel)
 
@@ -192,7 +193,7 @@ class SqlStore:
             if self.engine.dialect.name == "postgresql":
                 # Set for this transaction only, because PgBouncer shares the session with other clients afterwards.
                 connection.exec_driver_sql(
-                    f"SET LOCAL idle_in_transaction_session_timeout = '{IDLE_TRANSACTION_TIMEOUT_S}s'"
+                    f"SET LOCAL idle_in_transaction_session_timeout = '{IDLE_TRANSACTION_TIMEOUT_S}s'; {SERVER_KEEPALIVES}"
                 )
             yield connection
 
