@@ -46,7 +46,7 @@ EVENT_READ_TIMEOUT_S = 10.0
 
 DEFAULT_STATUS_INTERVAL_S = 1.0
 
-LEASE_S = 15.0
+LEASE_S = 10.0
 """Duration of the leader's lease, after which a killed publisher is replaced [s]."""
 
 BUCKET_RECHECK_DELAY_S = 240.0
