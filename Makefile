@@ -45,7 +45,7 @@ docs: install $(DOCS)/venv/.installed ## Render the manual into build/docs/html;
 reference: install ## Generate the lists in docs/reference again, after a change of help texts, settings or docstrings
 	@$(BIN)/python -m docs.generate
 
-manifests: install ## Generate the Kustomize folders again, after a change of the chart (needs helm)
+manifests: install ## Generate the Kustomize folders again, after a change of the chart or a new setting (needs helm)
 	@$(BIN)/python k8s/generate.py
 
 wheel: install ## Build the wheel into dist/

@@ -10,6 +10,9 @@ from typing import Any
 
 import yaml
 
+from rapid.config import list_variables
+from rapid.system.settings import RoleSettings
+
 K8S = Path(__file__).parent
 HEADER = "# Generated from k8s/chart by `make manifests`. Do not edit.\n"
 SETTINGS = ("ConfigMap", "rapid-settings")
@@ -166,12 +169,19 @@ def make_overlay(name: str) -> dict[str, str]:
     return make_folder(kustomization, old, new)
 
 
+def make_setting_names() -> str:
+    """Return the variables of all settings, by which the chart recognises a misspelt one."""
+    names = {name.removesuffix("_FILE") for name in list_variables(RoleSettings)}
+    return "".join(f"{name}\n" for name in sorted(names))
+
+
 def make_files() -> dict[Path, str]:
     """Return the content of all generated files."""
     folders = {"base": make_base()}
     folders |= {f"components/{name}": make_component(name) for name in COMPONENTS}
     folders |= {f"overlays/{name}": make_overlay(name) for name in OVERLAYS}
-    return {K8S / folder / name: HEADER + text for folder, files in folders.items() for name, text in files.items()}
+    texts = {K8S / folder / name: HEADER + text for folder, files in folders.items() for name, text in files.items()}
+    return texts | {K8S / "chart" / "files" / "settings.txt": make_setting_names()}
 
 
 if __name__ == "__main__":

@@ -207,13 +207,19 @@ def describe_settings(settings_class: type[BaseSettings]) -> list[SettingDescrip
     return [_describe_field(name, field) for name, field in settings_class.model_fields.items()]
 
 
-def unknown_variables(*settings_classes: type[BaseSettings], environment: Mapping[str, str] | None = None) -> list[str]:
-    """Return the environment variables that start with ``RAPID_`` but name no setting. Most are typos."""
+def list_variables(*settings_classes: type[BaseSettings]) -> set[str]:
+    """Return all environment variables that name a setting, also the former names and those of files."""
     valid_names = {CONFIG_VARIABLE, *map(_variable_name, PROCESS_WIDE_SETTINGS)}
     for settings_class in settings_classes:
         for name in settings_class.model_fields:
             for spelling in (name, *_list_former_names(name)):
                 valid_names |= {_variable_name(spelling), f"{_variable_name(spelling)}_FILE"}
+    return valid_names
+
+
+def unknown_variables(*settings_classes: type[BaseSettings], environment: Mapping[str, str] | None = None) -> list[str]:
+    """Return the environment variables that start with ``RAPID_`` but name no setting. Most are typos."""
+    valid_names = list_variables(*settings_classes)
     variables = os.environ if environment is None else environment
     return sorted(name for name in variables if name.startswith(PREFIX) and name not in valid_names)
 

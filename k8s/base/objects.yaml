@@ -296,7 +296,7 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {app.kubernetes.io/part-of: rapid}
-        matchLabelKeys: [app.kubernetes.io/component, rapid/group]
+        matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
         image: ghcr.io/rapid-analysis/rapid:0.4.0
@@ -429,7 +429,7 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {app.kubernetes.io/part-of: rapid}
-        matchLabelKeys: [app.kubernetes.io/component, rapid/group]
+        matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
         image: ghcr.io/rapid-analysis/rapid:0.4.0
@@ -555,7 +555,7 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {app.kubernetes.io/part-of: rapid}
-        matchLabelKeys: [app.kubernetes.io/component, rapid/group]
+        matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
         image: ghcr.io/rapid-analysis/rapid:0.4.0
@@ -659,7 +659,6 @@ metadata:
 spec:
   replicas: 0
   revisionHistoryLimit: 5
-  strategy: {type: Recreate}
   selector:
     matchLabels: {app.kubernetes.io/component: publish}
   template:
@@ -688,7 +687,7 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {app.kubernetes.io/part-of: rapid}
-        matchLabelKeys: [app.kubernetes.io/component, rapid/group]
+        matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
         image: ghcr.io/rapid-analysis/rapid:0.4.0
@@ -825,7 +824,7 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {app.kubernetes.io/part-of: rapid}
-        matchLabelKeys: [app.kubernetes.io/component, rapid/group]
+        matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
         image: ghcr.io/rapid-analysis/rapid:0.4.0
@@ -965,7 +964,7 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {app.kubernetes.io/part-of: rapid}
-        matchLabelKeys: [app.kubernetes.io/component, rapid/group]
+        matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
         image: ghcr.io/rapid-analysis/rapid:0.4.0
@@ -1101,7 +1100,7 @@ spec:
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
           matchLabels: {app.kubernetes.io/part-of: rapid}
-        matchLabelKeys: [app.kubernetes.io/component, rapid/group]
+        matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
         image: ghcr.io/rapid-analysis/rapid:0.4.0

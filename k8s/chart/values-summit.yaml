@@ -16,6 +16,11 @@ settings:
   RAPID_PUBLISH_AOS: LSSTCam
   RAPID_PUBLISH_SASQUATCH: {url: "http://sasquatch-rest-proxy.sasquatch:8082", namespace: lsst.dm.rapid}
   RAPID_EXPOSURE_LOG: https://summit-lsp.lsst.codes/exposurelog/messages
+  # A lost worker is given up after three leases, and a lost gather after one.
+  RAPID_LEASE_MS: "5000"
+  RAPID_GATHER_LEASE_MS: "10000"
+  # The present system's visit workers have 10 GB. A gather's limit leaves 4 GiB beside this for the verdicts.
+  RAPID_VISIT_MEMORY_MB: "12000"
   # RAPID_KEEP_BUTLER_OUTPUTS_DAYS: "14" # As the present system does, this removes our post_isr_image.
   AWS_ENDPOINT_URL: https://s3-butler.cp.lsst.org
   AWS_PROFILE: butler
@@ -98,13 +103,14 @@ roles:
     replicas: 2
     resources: {requests: {cpu: 250m}}
   gather:
-    replicas: 2
-    resources: {requests: {cpu: "1", memory: 6Gi}, limits: {memory: 8Gi}}
+    # Each also runs the visit step of the wavefronts, for which the present system has four workers.
+    replicas: 4
+    resources: {requests: {cpu: "2", memory: 8Gi}, limits: {memory: 16Gi}}
   display:
     replicas: 2
     resources: {requests: {cpu: 250m}}
   publish:
-    replicas: 1
+    replicas: 2
     resources: {requests: {cpu: 250m}}
 
 workers:
@@ -114,30 +120,54 @@ workers:
     shadowReplicas: 27
     pools: [science]
     pinned: true
+    maxUnavailable: 25%
     resources: {requests: {cpu: "1", memory: 4Gi}, limits: {memory: 8Gi, ephemeral-storage: 2Gi}}
-  backlog:
-    replicas: 4
-    resources: {requests: {memory: 4Gi}, limits: {memory: 8Gi}}
-  wavefront:
+  # The guiders and the wavefronts have the pods, cores and memory of the present system (applications/rapid-analysis).
+  guider:
     replicas: 8
-    resources: {requests: {cpu: "4", memory: 6Gi}, limits: {memory: 8Gi}}
+    shadowReplicas: 2
+    pools: [science]
+    pinned: guiders
+    maxUnavailable: 50%
+    resources:
+      requests: {cpu: "1", memory: 6Gi, ephemeral-storage: 200Mi}
+      limits: {cpu: "2", memory: 8Gi, ephemeral-storage: 2Gi}
+  wavefront:
+    replicas: 32
+    shadowReplicas: 8
+    resources: {requests: {cpu: 4200m, memory: 6Gi}, limits: {cpu: 4200m, memory: 8Gi}}
+  backlog:
+    replicas: null
+    resources: {requests: {memory: 4Gi}, limits: {memory: 8Gi}}
 
 autoscaler: elastic
 scalingPolicies:
-  - {group: rapid-worker-backlog, pools: [science, build], min_workers: 1, max_workers: 16}
-  # MTAOS cannot wait for pods to start, so each half of a corner sensor keeps its worker during a pause.
-  - {group: rapid-worker-wavefront, pools: [wavefront], min_workers: 8, max_workers: 16, drain_s: 300}
+  - {group: rapid-worker-backlog, pools: [science, build], min_workers: 8, max_workers: 16}
+
+# The backlog workers also make the corners' quick look, and stand in for lost workers. So no ordinary pod may evict them.
+priorities: {backlog: 0}
 
 # All pods at their maximum number, and one more of each role during an upgrade.
-quota: {requests.cpu: "280", requests.memory: 960Gi}
+quota: {requests.cpu: "370", requests.memory: 1130Gi}
 
 volumes:
   # The summit has no storage class that several nodes can mount.
   calibs: {server: nfs-project.cp.lsst.org, path: /project/rapid/calibs}
 
 valkey:
+  # A block device would stay with a lost node for six minutes.
+  persistent: false
   volume: {storageClass: rook-ceph-block}
-  resources: {requests: {cpu: 500m}}
+  resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 2Gi, ephemeral-storage: 6Gi}}
+
+pooler:
+  # The cluster's own pooler works in session mode, and so saves no connections (lsst-it/k8s-cookbook, 6e928a1b).
+  enabled: true
+  namespace: cloudnativepg
+  cluster: cnpg-cluster
+  address: 10.43.0.54 # in RKE2's default range
+
+monitoringLabels: {lsst.io/monitor: "true", lsst.io/rule: "true"}
 
 neighbours:
   enabled: true

@@ -38,7 +38,8 @@ files:
 userId: 10001
 
 priorities:
-  # -- Priority of all pods but the backlog workers. Ordinary pods have 0. In shadow mode, it is at most -1.
+  # -- Priority of all pods but the backlog workers. Ordinary pods have 0. In shadow mode, it is at most -1,
+  # until the duty active_optics is taken over.
   current: 0
   # -- Priority of the backlog workers, which never preempt
   backlog: -10
@@ -53,7 +54,7 @@ tolerations: []
 # -- Limits of a ResourceQuota for the whole namespace, such as `requests.cpu`; there is none if it is empty
 quota: {}
 
-# -- Numbers and resources of the pods other than workers. Of two heads, one stands by. Never run two publishers.
+# -- Numbers and resources of the pods other than workers. Of two heads or two publishers, one stands by.
 roles:
   head:
     replicas: 1
@@ -76,7 +77,8 @@ roles:
       requests: {cpu: 100m, memory: 512Mi, ephemeral-storage: 200Mi}
       limits: {cpu: "2", memory: 2Gi, ephemeral-storage: 2Gi}
 
-# -- The groups of workers. A pinned group divides the detectors among its replicas.
+# -- The groups of workers. A pinned group divides the detectors among its replicas; `pinned` may be a CCD selection.
+# For a group that an autoscaler sizes, set `replicas` to null, so that neither Helm nor Argo CD resets its size.
 # A group's optional `shadowReplicas` applies in shadow mode, until the duty active_optics is taken over.
 workers:
   science:
@@ -126,10 +128,24 @@ valkey:
   image: docker.io/valkey/valkey:9.0.6
   # -- Whether the roles connect with TLS, with the certificate in the secret rapid-valkey-tls
   tls: false
+  # -- Whether the data are on a volume. Without one, Valkey leaves a lost node sooner, and the head rebuilds the data.
+  persistent: true
   volume: {size: 5Gi, accessMode: ReadWriteOnce}
   resources:
     requests: {cpu: 100m, memory: 128Mi, ephemeral-storage: 100Mi}
     limits: {cpu: "2", memory: 1Gi, ephemeral-storage: 1Gi}
+
+pooler:
+  # -- Whether all connections to PostgreSQL, also the Butler's, go through a PgBouncer that CloudNativePG runs for us
+  enabled: false
+  # -- Namespace and name of the CloudNativePG cluster, which must have all databases that the pods use
+  namespace: ""
+  cluster: ""
+  # -- A free IP address in the range of the cluster's Services, which the pooler gets
+  address: ""
+  replicas: 2
+  # -- Maximum number of connections of each replica to each database
+  connections: 24
 
 neighbours:
   # -- Whether OCPS and RubinTV can reach Valkey, without TLS, through the Service redis-service
@@ -152,6 +168,9 @@ ingest:
 
 # -- Whether to add scrape targets and alert rules for the Prometheus operator, and a dashboard
 monitoring: false
+
+# -- Labels by which Prometheus selects those targets and rules
+monitoringLabels: {}
 
 # -- Whether to add the Kubernetes roles rapid-observer and rapid-operator
 operatorRoles: true

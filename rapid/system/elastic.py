@@ -18,15 +18,17 @@ from rapid.base.text.validation_errors import describe_file_error
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.pipeline.store import default_pipeline_registry
-from rapid.errors import ConfigurationError
+from rapid.errors import ConfigurationError, RapidError
 from rapid.system.cluster.api import Cluster
 from rapid.system.cluster.elastic import QueueLoad, ScalingController, ScalingDecider, ScalingPolicy
-from rapid.system.cluster.lost_nodes import remove_lost_pods, watch_lost_nodes
+from rapid.system.cluster.lost_nodes import remove_lost_pods
+from rapid.system.cluster.outdated_pods import replace_outdated_pods
 
 log = structlog.get_logger()
 
 THREAD_TIMEOUT_S = 10.0
 
+POD_REPLACEMENTS = (remove_lost_pods, replace_outdated_pods)
 
 N_RECENT_BATCHES = 12
 """Number of recent batches from which the run time of jobs and the cadence are estimated."""
@@ -83,7 +85,7 @@ def run_elastic(
     metrics_port: int = 0,
     metrics_host: str = "",
 ) -> None:
-    """Resize the groups of workers periodically until ``stop`` is set, and replace the pods of unreachable nodes.
+    """Resize the groups of workers periodically until ``stop`` is set, and replace lost and outdated pods.
 
     If the load of a group cannot be read, its size stays as it is.
 
@@ -100,19 +102,32 @@ def run_elastic(
         dry_run=dry_run,
     )
     # This needs its own thread, because calls to Redis block while Valkey's node is lost.
-    lost_nodes_thread = threading.Thread(
-        target=watch_lost_nodes,
+    pods_thread = threading.Thread(
+        target=watch_pods,
         args=(cluster,),
         kwargs={"interval_s": interval_s, "dry_run": dry_run, "stop": stop, "report": report},
-        name="lost nodes",
+        name="pods",
         daemon=True,
     )
     if once:
-        remove_lost_pods(cluster, dry_run=dry_run, report=report)
+        for replace_pods in POD_REPLACEMENTS:
+            replace_pods(cluster, dry_run=dry_run, report=report)
     else:
-        lost_nodes_thread.start()
+        pods_thread.start()
     with _serve_health_in_thread(job_queue, metrics_port, metrics_host):
         _run_control_loop(controller, interval_s=interval_s, once=once, stop=stop, report=report)
+
+
+def watch_pods(
+    cluster: Cluster, *, interval_s: float, dry_run: bool, stop: threading.Event, report: Callable[[str], None]
+) -> None:
+    """Replace lost and outdated pods periodically until ``stop`` is set."""
+    while not stop.wait(interval_s):
+        for replace_pods in POD_REPLACEMENTS:
+            try:
+                replace_pods(cluster, dry_run=dry_run, report=report)
+            except RapidError as error:
+                log.warning("lost or outdated pods cannot be replaced", error=error.message)
 
 
 def _run_control_loop(

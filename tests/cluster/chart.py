@@ -38,6 +38,12 @@ def render_chart(*arguments: str) -> tuple[dict[str, Any], ...]:
     return tuple(item for item in yaml.load_all(process.stdout, yaml.CSafeLoader) if item)
 
 
+def read_pooler_parameters() -> dict[str, str]:
+    """Return the settings that CloudNativePG gives each PgBouncer of the summit."""
+    (pgbouncer,) = (item["spec"]["pgbouncer"] for item in render_chart(*SUMMIT) if item["kind"] == "Pooler")
+    return {"pool_mode": pgbouncer["poolMode"], **pgbouncer["parameters"]}
+
+
 def make_secrets(objects, vault: dict[str, str] = VAULT) -> dict[str, dict[str, str]]:
     """Return the secrets of our namespace, as the Vault Secrets Operator fills their templates."""
 

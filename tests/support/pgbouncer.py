@@ -4,7 +4,7 @@ import os
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -20,14 +20,17 @@ POOL_SIZE = 3
 
 
 @contextmanager
-def serve_pgbouncer(postgres_url: str) -> Iterator[str]:
-    """Run a pooler and yield the URL by which the server's database is reached through it."""
+def serve_pgbouncer(
+    postgres_url: str, address: str = "127.0.0.1", parameters: Mapping[str, str] | None = None
+) -> Iterator[str]:
+    """Run a pooler on an address, and yield the URL by which the server's database is reached through it."""
     program = shutil.which("pgbouncer", path=f"{os.environ.get('PATH', '')}:/usr/sbin")
     if program is None:
         pytest.skip("needs PgBouncer: apt-get install pgbouncer")
     server = sa.make_url(postgres_url)
     socket = str(server.query["host"])
     port = free_port()
+    settings = {"pool_mode": "transaction", "default_pool_size": POOL_SIZE, **(parameters or {})}
     with tempfile.TemporaryDirectory(prefix="pgbouncer", ignore_cleanup_errors=True) as name:
         folder = Path(name)
         folder.chmod(0o755)
@@ -36,14 +39,14 @@ def serve_pgbouncer(postgres_url: str) -> Iterator[str]:
             "[databases]\n"
             f"{server.database} = host={socket} port={server.port or 5432} user={server.username}\n"
             "[pgbouncer]\n"
-            f"listen_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n"
-            f"auth_type = any\npool_mode = transaction\ndefault_pool_size = {POOL_SIZE}\n"
+            f"listen_addr = {address}\nlisten_port = {port}\nunix_socket_dir =\n"
+            "auth_type = any\n" + "".join(f"{name} = {value}\n" for name, value in settings.items())
         )
         # PgBouncer refuses to run as root, and only the server's user can enter the folder of its socket.
         user = Path(socket).stat().st_uid if os.geteuid() == 0 else None
         with (folder / "log").open("wb") as log:
             process = subprocess.Popen([program, str(config)], stdout=log, stderr=log, user=user)
-        url = f"postgresql://{server.username}@127.0.0.1:{port}/{server.database}"
+        url = f"postgresql://{server.username}@{address}:{port}/{server.database}"
         try:
             wait_until(lambda: _answers(url))
             yield url

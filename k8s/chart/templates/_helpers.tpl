@@ -11,6 +11,9 @@ app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid
 {{ $name }}: {{ kindIs "string" $value | ternary $value (toRawJson $value) | quote }}
 {{- end }}
 {{- end }}
+{{- if .Values.pooler.enabled }}
+PGHOSTADDR: {{ quote .Values.pooler.address }}
+{{- end }}
 {{- if .Values.shadow }}
 RAPID_SHADOW: "true"
 RAPID_DUTIES: {{ join "," .Values.duties | quote }}
@@ -32,12 +35,17 @@ storageClassName: {{ . }}
 {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, runAsNonRoot: true, capabilities: {drop: [ALL]}}
 {{- end }}
 
-{{/* The priority class of "current" or "backlog" work, as JSON. In shadow mode, it is below that of every ordinary pod.
+{{/* Not empty unless another system closes the loop of the active optics. */}}
+{{- define "rapid.closesLoop" -}}
+{{- if or (not .Values.shadow) (has "active_optics" .Values.duties) }}true{{ end }}
+{{- end }}
+
+{{/* The priority class of "current" or "backlog" work, as JSON. Until we close the loop, it is below that of every ordinary pod.
 Its name has the value and the policy, because Kubernetes lets neither change in an upgrade. */}}
 {{- define "rapid.priority" -}}
 {{- $all := .root.Values }}
 {{- $value := int (get $all.priorities .kind) }}
-{{- if $all.shadow }}{{ $value = min $value (eq .kind "current" | ternary -1 -10) }}{{ end }}
+{{- if not (include "rapid.closesLoop" .root) }}{{ $value = min $value (eq .kind "current" | ternary -1 -10) }}{{ end }}
 {{- $preempts := and (eq .kind "current") $all.priorities.preempt (not $all.shadow) }}
 {{- $name := printf "rapid-%s-%s%s" .kind (toString $value | replace "-" "minus-") ($preempts | ternary "-preempting" "") }}
 {{- dict "name" $name "value" $value "policy" ($preempts | ternary "PreemptLowerPriority" "Never") | toJson }}
@@ -67,7 +75,7 @@ persistentVolumeClaim: {claimName: {{ .claimName | default .ownClaim | quote }}}
 {{- if and .Values.butler.readOnlyUser (not (include "rapid.mayWriteButler" .)) }}true{{ end }}
 {{- end }}
 
-{{/* The fields that every pod has. It takes root, the pod's own values, and for a worker also group. */}}
+{{/* The fields that every pod has. It takes root, the pod's own values, for a worker also group, and optionally tolerationSeconds. */}}
 {{- define "rapid.everyPod" -}}
 {{- $kind := eq (.group | default "") "backlog" | ternary "backlog" "current" }}
 {{- $placement := mergeOverwrite (pick .root.Values "nodeSelector" "affinity" "tolerations" | deepCopy) (pick .values "nodeSelector" "affinity" "tolerations") -}}
@@ -78,10 +86,11 @@ enableServiceLinks: false
 {{ $field }}: {{ toJson . }}
 {{- end }}
 {{- end }}
-# The pods of an unreachable node are rescheduled after half a minute.
+{{- $seconds := hasKey . "tolerationSeconds" | ternary .tolerationSeconds 30 }}
+# The pod is rescheduled this long after Kubernetes has found its node unreachable.
 tolerations:
-  - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
-  - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+  - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: {{ $seconds }}}
+  - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: {{ $seconds }}}
   {{- range $placement.tolerations }}
   - {{ toJson . }}
   {{- end }}
@@ -91,6 +100,29 @@ imagePullSecrets:
   - name: {{ . }}
   {{- end }}
 {{- end }}
+{{- end }}
+
+{{/* The labels by which Services select Valkey. A StatefulSet that an upgrade has left behind must get no clients. */}}
+{{- define "rapid.valkeySelector" -}}
+app.kubernetes.io/component: valkey{{ if not .Values.valkey.persistent }}, rapid/storage: ephemeral{{ end }}
+{{- end }}
+
+{{/* Fail if a name is not among the known ones, but one added, missing, wrong or moved letter away from one.
+Other names are accepted, because a plugin may define them. It takes name, known and where. */}}
+{{- define "rapid.refuseMisspelling" -}}
+{{- if not (has .name .known) }}
+{{- $variants := include "rapid.withoutOneLetter" .name | splitList " " }}
+{{- range $candidate := .known }}
+{{- range include "rapid.withoutOneLetter" $candidate | splitList " " }}
+{{- if has . $variants }}{{ fail (printf "%s: %s is unknown; did you mean %s?" $.where $.name $candidate) }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* A word, followed by all words that lack one of its letters. */}}
+{{- define "rapid.withoutOneLetter" -}}
+{{ . }}{{ range $index := until (len .) }} {{ substr 0 $index $ }}{{ substr (add1 $index | int) (len $) $ }}{{ end }}
 {{- end }}
 
 {{/* Do not use minAvailable: with a single replica, it would prevent every drain. */}}

@@ -35,7 +35,7 @@ spec:
       topologyKey: kubernetes.io/hostname
       whenUnsatisfiable: ScheduleAnyway
       labelSelector: {matchLabels: {app.kubernetes.io/part-of: rapid}}
-      matchLabelKeys: [app.kubernetes.io/component, rapid/group]
+      matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
   initContainers:
     # Copy the kernels that were compiled into the image to a writable folder, where plugins can add theirs.
     - name: kernels
@@ -97,7 +97,8 @@ spec:
         {{- end }}
         {{- if eq $role "worker" }}
         - {name: RAPID_POOLS, value: {{ join "," .values.pools | quote }}}
-        - {name: RAPID_PINNED, value: "{{ if .values.pinned }}ordinal/{{ .values.replicas }}{{ end }}"}
+        {{- $selection := kindIs "string" .values.pinned | ternary (print " of " .values.pinned) "" }}
+        - {name: RAPID_PINNED, value: {{ empty .values.pinned | ternary "" (print "ordinal/" .values.replicas $selection) | quote }}}
         {{- end }}
         {{- if $builds }}
         - {name: TMPDIR, value: /stacks}

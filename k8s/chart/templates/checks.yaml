@@ -20,6 +20,36 @@
 {{- if gt (int .priorities.backlog) (int .priorities.current) }}
 {{- fail "priorities.backlog must not be above priorities.current" }}
 {{- end }}
+{{- if and .pooler.enabled (not (and .pooler.cluster .pooler.namespace .pooler.address)) }}
+{{- fail "pooler.cluster, pooler.namespace and pooler.address must be set" }}
+{{- end }}
+{{- $settings := $.Files.Lines "files/settings.txt" }}
+{{- range $name, $_ := .settings }}
+{{- if hasPrefix "RAPID" $name }}
+{{- include "rapid.refuseMisspelling" (dict "name" (trimSuffix "_FILE" $name) "known" $settings "where" "settings") }}
+{{- end }}
+{{- end }}
+{{- $pools := list "science" "wavefront" "build" }}
+{{- range .files.pipelines }}
+{{- range (fromYaml .).pipelines }}{{ $pools = append $pools (.pool | default "science") }}{{ end }}
+{{- end }}
+{{- range $group, $values := .workers }}
+{{- range $values.pools }}
+{{- include "rapid.refuseMisspelling" (dict "name" . "known" $pools "where" (printf "workers.%s.pools" $group)) }}
+{{- end }}
+{{- if and $values.pinned (kindIs "invalid" $values.replicas) }}
+{{- fail (printf "workers.%s is pinned, so it needs replicas" $group) }}
+{{- end }}
+{{- end }}
+{{- range .scalingPolicies }}
+{{- range .pools }}
+{{- include "rapid.refuseMisspelling" (dict "name" . "known" $pools "where" "scalingPolicies") }}
+{{- end }}
+{{- /* The defaults are those of ScalingPolicy. */}}
+{{- if gt (dig "min_workers" 1 . | int) (dig "max_workers" 50 . | int) }}
+{{- fail (printf "scalingPolicies: min_workers of %s is greater than max_workers" .group) }}
+{{- end }}
+{{- end }}
 {{- if and .ingest.enabled .shadow (not (has "butler" .duties)) }}
 {{- fail "in shadow mode, ingest.enabled needs the duty butler" }}
 {{- end }}

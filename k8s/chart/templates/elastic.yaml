@@ -4,7 +4,7 @@ kind: ServiceAccount
 metadata: {name: rapid-elastic}
 automountServiceAccountToken: false
 ---
-# The minimum permissions: read and scale the two elastic worker groups, and delete the pods of unreachable nodes.
+# The minimum permissions: scale the two elastic worker groups, delete the pods of unreachable nodes, and evict outdated workers.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata: {name: rapid-elastic}
@@ -16,6 +16,12 @@ rules:
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, delete]
+  - apiGroups: [apps]
+    resources: [statefulsets, deployments]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [pods/eviction]
+    verbs: [create]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -1,7 +1,8 @@
 {{- if .Values.monitoring }}
+{{- $labels := empty .Values.monitoringLabels | ternary dict (dict "labels" .Values.monitoringLabels) }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
-metadata: {name: rapid}
+metadata: {{ merge (dict "name" "rapid") $labels | toJson }}
 spec:
   selector:
     matchLabels: {app.kubernetes.io/part-of: rapid}
@@ -11,13 +12,13 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
-metadata: {name: rapid-display}
+metadata: {{ merge (dict "name" "rapid-display") $labels | toJson }}
 spec:
   selector: {matchLabels: {app.kubernetes.io/component: display}}
   endpoints:
     - {port: http, path: /metrics, interval: 15s}
 ---
-{{ .Files.Get "files/alerts.yaml" }}
+{{ merge (.Files.Get "files/alerts.yaml" | fromYaml) (dict "metadata" $labels) | toYaml }}
 ---
 apiVersion: v1
 kind: ConfigMap

@@ -4,7 +4,7 @@ apiVersion: v1
 kind: Service
 metadata: {name: redis-service}
 spec:
-  selector: {app.kubernetes.io/component: valkey}
+  selector: { {{- include "rapid.valkeySelector" . -}} }
   ports:
     - {name: redis, port: 6379, targetPort: {{ .Values.valkey.tls | ternary "plain" "redis" }}}
 ---

@@ -10,7 +10,7 @@ metadata:
 spec:
   replicas: {{ $values.replicas }}
   revisionHistoryLimit: 5
-  {{- if has $role (list "publish" "ingest") }}
+  {{- if eq $role "ingest" }}
   strategy: {type: Recreate}
   {{- end }}
   selector: {matchLabels: {app.kubernetes.io/component: {{ $role }}}}

@@ -1,23 +1,31 @@
 {{- if .Values.valkey.enabled }}
 {{- $tls := .Values.valkey.tls }}
 {{- $hasPlainPort := and $tls .Values.neighbours.enabled }}
+{{- $isPersistent := .Values.valkey.persistent }}
+{{- $pod := dict "root" . "values" .Values.valkey }}
+{{- /* Without a volume, nothing needs to wait for a lost node, and a Deployment replaces its pod at once. */}}
+{{- if not $isPersistent }}{{ $_ := set $pod "tolerationSeconds" 0 }}{{ end }}
 apiVersion: apps/v1
-kind: StatefulSet
+kind: {{ $isPersistent | ternary "StatefulSet" "Deployment" }}
 metadata:
   name: rapid-valkey
   labels: {app.kubernetes.io/name: valkey, app.kubernetes.io/component: valkey}
 spec:
   # One replica avoids a split brain, and the job queue can be rebuilt from the raws and the results store.
   replicas: 1
+  {{- if $isPersistent }}
   serviceName: rapid-valkey
-  selector: {matchLabels: {app.kubernetes.io/component: valkey}}
+  {{- else }}
+  strategy: {type: Recreate}
+  {{- end }}
+  selector: {matchLabels: { {{- include "rapid.valkeySelector" . -}} }}
   template:
     metadata:
-      labels: {app.kubernetes.io/name: valkey, app.kubernetes.io/component: valkey}
+      labels: {app.kubernetes.io/name: valkey, {{ include "rapid.valkeySelector" . }}}
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
-      {{- include "rapid.everyPod" (dict "root" . "values" .Values.valkey) | nindent 6 }}
+      {{- include "rapid.everyPod" $pod | nindent 6 }}
       securityContext: {runAsNonRoot: true, runAsUser: 10002, runAsGroup: 10002, fsGroup: 10002, seccompProfile: {type: RuntimeDefault}}
       {{- if .Values.vault.enabled }}
       initContainers:
@@ -86,10 +94,14 @@ spec:
         {{- if $tls }}
         - {name: tls, secret: {secretName: rapid-valkey-tls}}
         {{- end }}
+  {{- if $isPersistent }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
         {{- include "rapid.claim" .Values.valkey.volume | nindent 8 }}
+  {{- else }}
+        - {name: data, emptyDir: {sizeLimit: {{ .Values.valkey.volume.size }}}}
+  {{- end }}
 ---
 apiVersion: v1
 kind: Service
@@ -97,7 +109,7 @@ metadata:
   name: rapid-valkey
   labels: {app.kubernetes.io/name: valkey, app.kubernetes.io/component: valkey}
 spec:
-  selector: {app.kubernetes.io/component: valkey}
+  selector: { {{- include "rapid.valkeySelector" . -}} }
   ports:
     - {name: redis, port: 6379, targetPort: redis}
 ---

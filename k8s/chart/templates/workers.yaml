@@ -1,6 +1,6 @@
 {{- include "rapid.account" "worker" }}
 {{- range $group, $values := .Values.workers }}
-{{- if and $.Values.shadow (not (has "active_optics" $.Values.duties)) (hasKey $values "shadowReplicas") }}
+{{- if and (not (include "rapid.closesLoop" $)) (hasKey $values "shadowReplicas") }}
 {{- $values = set (deepCopy $values) "replicas" $values.shadowReplicas }}
 {{- end }}
 {{- $selector := printf "app.kubernetes.io/component: worker, rapid/group: %s" $group }}
@@ -11,10 +11,13 @@ metadata:
   name: rapid-worker-{{ $group }}
   labels: { {{- include "rapid.labels" $ }}, {{ $selector }}}
 spec:
+  {{- if not (kindIs "invalid" $values.replicas) }}
   replicas: {{ $values.replicas }}
+  {{- end }}
   revisionHistoryLimit: 5
   serviceName: rapid-worker-{{ $group }}
   podManagementPolicy: Parallel
+  # Most versions of Kubernetes ignore maxUnavailable, and replace one pod at a time. The controller elastic makes up for that.
   updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0, maxUnavailable: 20%}}
   selector: {matchLabels: { {{- $selector -}} }}
   template:

@@ -27,6 +27,12 @@ rules:
 - apiGroups: ['']
   resources: [pods]
   verbs: [list, delete]
+- apiGroups: [apps]
+  resources: [statefulsets, deployments]
+  verbs: [list]
+- apiGroups: ['']
+  resources: [pods/eviction]
+  verbs: [create]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -4,17 +4,11 @@ Kubernetes marks them for deletion, but the node cannot confirm that they have s
 confirmation indefinitely, and meanwhile Valkey (the job queue's server) or a worker is missing.
 """
 
-import threading
 from collections.abc import Callable, Iterable
 from datetime import UTC, datetime, timedelta
 
-import structlog
-
-from rapid.errors import RapidError
 from rapid.system.cluster.api import Cluster
 from rapid.system.cluster.models import Pod
-
-log = structlog.get_logger()
 
 GRACE_PERIOD = timedelta(seconds=10)
 """Time after a pod's deletion deadline at which it is force-deleted."""
@@ -43,14 +37,3 @@ def remove_lost_pods(cluster: Cluster, *, dry_run: bool, report: Callable[[str],
         if not dry_run:
             cluster.remove(pod)
         report(f"{pod.name}: its node {pod.node} is lost; {'would start' if dry_run else 'starts'} elsewhere")
-
-
-def watch_lost_nodes(
-    cluster: Cluster, *, interval_s: float, dry_run: bool, stop: threading.Event, report: Callable[[str], None]
-) -> None:
-    """Remove lost pods periodically until ``stop`` is set."""
-    while not stop.wait(interval_s):
-        try:
-            remove_lost_pods(cluster, dry_run=dry_run, report=report)
-        except RapidError as error:
-            log.warning("cannot check for pods on lost nodes", error=error.message)

@@ -73,6 +73,12 @@ class Pod(FrozenModel):
     reason: str = Field(default="", description="Why its container waits or ended: CrashLoopBackOff, OOMKilled...")
 
     @property
+    def ordinal(self) -> int:
+        """Its number in a StatefulSet; 0 for another pod."""
+        suffix = self.name.rpartition("-")[2]
+        return int(suffix) if suffix.isdigit() else 0
+
+    @property
     def is_terminating(self) -> bool:
         """Whether the pod has been marked for deletion."""
         return self.is_leaving

@@ -117,7 +117,7 @@ def wait_until_settled(
                     raise RefusedError(f"{pod.name} cannot start: {pod.reason}")
         if group is None or not group.is_settled or len(group_pods) != group.n_desired:
             return False
-        updated_pods = [pod for pod in group_pods if _parse_ordinal(pod) >= first_updated_ordinal]
+        updated_pods = [pod for pod in group_pods if pod.ordinal >= first_updated_ordinal]
         return not unready and all(pod.revision in {group.revision, ""} for pod in updated_pods)
 
     try:
@@ -210,11 +210,6 @@ def roll_out(
     cluster.set_version(group.name, partition=0)
     wait_until_settled(cluster, group.name, timeout_s=timeout_s)
     return RolloutResult(True, comparison)
-
-
-def _parse_ordinal(pod: Pod) -> int:
-    suffix = pod.name.rpartition("-")[2]
-    return int(suffix) if suffix.isdigit() else 0
 
 
 def read_detector_samples(

@@ -21,7 +21,10 @@ from rapid.base.http.access import Access, AccessSettings
 from rapid.board.dispatch.valkey import free_port
 from rapid.cli import app
 from rapid.config import read_table, unknown_variables
+from rapid.definitions.camera.models import DetectorPurpose
+from rapid.definitions.camera.store import load_camera
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE, Duty
+from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.definitions.pipeline.store import load_pipeline_registry
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.kafka.subscription import Subscription
@@ -40,6 +43,7 @@ DEFINITIONS = {
     "GafaelfawrIngress": ("PHALANX_CHECKOUT", "applications/gafaelfawr/crds/ingress.yaml"),
     "VaultSecret": ("VAULT_OPERATOR_CHECKOUT", "charts/vault-secrets-operator/crds/ricoberger.de_vaultsecrets.yaml"),
     "KafkaUser": ("STRIMZI_CHECKOUT", "install/user-operator/04-Crd-kafkauser.yaml"),
+    "Pooler": ("CLOUDNATIVE_PG_CHECKOUT", "config/crd/bases/postgresql.cnpg.io_poolers.yaml"),
     "ScaledObject": ("KEDA_CHECKOUT", "config/crd/bases/keda.sh_scaledobjects.yaml"),
 } | {
     kind: (
@@ -49,6 +53,9 @@ DEFINITIONS = {
     for kind in ("PodMonitor", "ServiceMonitor", "PrometheusRule")
 }
 """Where each custom resource is defined. Strimzi must be older than 1.0, as at the summit; 48c3632a39 will do."""
+
+
+POLICY = "scalingPolicies[0].group=rapid-worker-backlog,scalingPolicies[0].pools={science}"
 
 
 def find(objects, kind: str, name: str) -> list[dict]:
@@ -128,6 +135,7 @@ def test_custom_resources_match_their_real_definitions(kind):
     for item in items:
         schema = forbid_unknown_fields(versions[item["apiVersion"]]["schema"]["openAPIV3Schema"])
         content = {name: value for name, value in item.items() if name not in {"apiVersion", "kind", "metadata"}}
+        schema["required"] = [name for name in schema.get("required", []) if name != "metadata"]
         jsonschema.Draft4Validator(schema).validate(content)
 
 
@@ -141,7 +149,15 @@ def test_the_list_of_secrets_has_the_format_of_phalanx():
     ("value", "message"),
     [
         ("roles.haed.replicas=2", "haed"),
-        ("roles.publish.replicas=2", "replicas"),
+        ("settings.RAPID_DRIAN_S=30", "did you mean RAPID_DRAIN_S"),
+        ("settings.RAPID_TOKENS_FILE=/x", "did you mean RAPID_TOKEN"),
+        ("workers.science.pools={sceince}", "did you mean science"),
+        ("scalingPolicies[0].group=rapid-worker-backlog,scalingPolicies[0].pools={biuld}", "did you mean build"),
+        (f"{POLICY},scalingPolicies[0].min_workers=9,scalingPolicies[0].max_workers=8", "greater than max_workers"),
+        (f"{POLICY},scalingPolicies[0].min_workers=51", "greater than max_workers"),
+        (r"quota.request\.cpu=1", "request.cpu"),
+        ("workers.science.replicas=null", "needs replicas"),
+        ("pooler.address=", "must be set"),
         ("workers.science.resources.requests.memroy=1Gi", "memroy"),
         ("telemetry.usr=x", "usr"),
         ("priorities.backlog=5", "must not be above"),
@@ -158,6 +174,10 @@ def test_wrong_values_are_refused(value, message):
     process = helm("template", str(CHART), "--namespace=rapid", *SUMMIT, f"--set={value}")
     assert process.returncode
     assert message in process.stderr
+
+
+def test_the_settings_and_pools_of_plugins_are_accepted():
+    assert render_chart("--set=settings.RAPID_OUR_PLUGIN=1,settings.RAPID_LEAD_TTL_S=3,workers.science.pools={gpu}")
 
 
 def test_the_schema_has_our_duties_and_keys():
@@ -237,20 +257,73 @@ def test_the_wavefront_pipelines_of_the_summit_load_and_get_their_cores(tmp_path
         assert (pipeline.pool, pipeline.urgent) == (group, name == "wavefront_fam")
         (step,) = pipeline.steps
         config = ButlerPipelineConfig.model_validate(step.config)
-        assert str(config.n_cores) == worker["resources"]["requests"]["cpu"]
+        assert config.n_cores == int(parse_quantity(worker["resources"]["requests"]["cpu"]))
         assert config.output_chain == "LSSTCam/runs/quickLook"
 
 
-def test_the_autoscaler_of_the_summit_keeps_the_wavefront_workers_during_a_pause(tmp_path):
+def test_a_sync_leaves_the_size_of_an_autoscaled_group_alone(tmp_path):
     objects = render_chart(*SUMMIT)
-    ((scaling,), (workers,)) = (
-        find(objects, "ConfigMap", "rapid-scaling"),
-        find(objects, "StatefulSet", "rapid-worker-wavefront"),
-    )
+    (scaling,) = find(objects, "ConfigMap", "rapid-scaling")
     (tmp_path / "policies.yaml").write_text(scaling["data"]["policies.yaml"])
-    policies = {policy.group: policy for policy in read_policies(tmp_path / "policies.yaml")}
-    assert policies["rapid-worker-wavefront"].min_workers == workers["spec"]["replicas"]
+    scaled = {policy.group for policy in read_policies(tmp_path / "policies.yaml")}
+    groups = {item["metadata"]["name"]: item["spec"] for item in objects if item["kind"] == "StatefulSet"}
+    assert scaled == {name for name, spec in groups.items() if "replicas" not in spec} == {"rapid-worker-backlog"}
     assert "--policy=/site/scaling/policies.yaml" in dict(list_pods(objects))["rapid-elastic"]["containers"][0]["args"]
+
+
+@pytest.mark.parametrize(
+    ("name", "n_pods", "n_cores", "requested", "limit"),
+    [
+        ("rapid-worker-wavefront", 32, "4.2", "4G", "8G"),
+        ("rapid-worker-guider", 8, "1", "6G", "8G"),
+        ("rapid-gather", 4, "1", "4G", "10G"),
+    ],
+)
+def test_the_summit_has_the_resources_of_the_present_system(name, n_pods, n_cores, requested, limit):
+    """The numbers are those of applications/rapid-analysis/values-summit.yaml in Phalanx (650a0ef2c)."""
+    objects = render_chart(*SUMMIT)
+    (group,) = find(objects, "StatefulSet", name) + find(objects, "Deployment", name)
+    resources = dict(list_pods(objects))[name]["containers"][0]["resources"]
+    assert group["spec"]["replicas"] >= n_pods
+    assert parse_quantity(resources["requests"]["cpu"]) >= parse_quantity(n_cores)
+    assert parse_quantity(resources["requests"]["memory"]) >= parse_quantity(requested)
+    assert parse_quantity(resources["limits"]["memory"]) >= parse_quantity(limit)
+
+
+def test_each_guider_of_the_summit_has_its_own_worker(read_settings):
+    camera, pinned = load_camera("LSSTCam"), read_settings(render_chart(*SUMMIT), "rapid-worker-guider").pinned
+    shares = [set(pinned_detectors(pinned, camera, f"rapid-worker-guider-{ordinal}")) for ordinal in range(8)]
+    assert shares == [{detector.id} for detector in camera.detectors if detector.purpose is DetectorPurpose.GUIDER]
+
+
+def test_the_visit_step_leaves_a_gather_of_the_summit_the_memory_of_an_ordinary_one(read_settings):
+    summit, ordinary = (
+        parse_quantity(dict(list_pods(objects))["rapid-gather"]["containers"][0]["resources"]["limits"]["memory"])
+        for objects in (render_chart(*SUMMIT), render_chart())
+    )
+    visit_bytes = 10**6 * read_settings(render_chart(*SUMMIT), "rapid-gather").visit_memory_mb
+    assert parse_quantity("10G") <= visit_bytes <= summit - ordinary
+
+
+def test_the_valkey_of_the_summit_leaves_a_lost_node_at_once():
+    objects = render_chart(*SUMMIT)
+    (valkey,) = find(objects, "Deployment", "rapid-valkey")
+    pod = valkey["spec"]["template"]
+    assert {toleration["tolerationSeconds"] for toleration in pod["spec"]["tolerations"]} == {0}
+    assert "persistentVolumeClaim" not in json.dumps(pod)
+
+    former_labels = find(render_chart(), "StatefulSet", "rapid-valkey")[0]["spec"]["template"]["metadata"]["labels"]
+    for name in ("rapid-valkey", "redis-service"):
+        selector = find(objects, "Service", name)[0]["spec"]["selector"].items()
+        assert selector <= pod["metadata"]["labels"].items()
+        assert not selector <= former_labels.items()
+
+
+def test_the_prometheus_of_the_summit_selects_our_targets_and_rules():
+    objects = render_chart(*SUMMIT, "--set=monitoring=true")
+    labels = {item["kind"]: item["metadata"].get("labels") for item in objects}
+    assert labels["PodMonitor"]["lsst.io/monitor"] == labels["ServiceMonitor"]["lsst.io/monitor"] == "true"
+    assert labels["PrometheusRule"]["lsst.io/rule"] == "true"
 
 
 def test_one_value_puts_the_summit_into_shadow_mode(read_settings):
@@ -273,11 +346,15 @@ def list_priorities(objects) -> dict[str, tuple[int, str]]:
 
 
 def test_pods_preempt_only_on_request_and_never_in_shadow_mode():
-    assert set(list_priorities(render_chart(*SUMMIT)).values()) == {(0, "Never"), (-10, "Never")}
     eager = (*SUMMIT, "--set=priorities.current=1000000,priorities.backlog=50,priorities.preempt=true")
     assert set(list_priorities(render_chart(*eager)).values()) == {(1_000_000, "PreemptLowerPriority"), (50, "Never")}
-    in_shadow = render_chart(*eager, "--set=shadow=true,duties={active_optics}")
+    in_shadow = render_chart(*eager, "--set=shadow=true,duties={consdb}")
     assert set(list_priorities(in_shadow).values()) == {(-1, "Never"), (-10, "Never")}
+
+
+@pytest.mark.parametrize("values", ["shadow=false", "shadow=true,duties={active_optics},priorities.preempt=true"])
+def test_while_we_close_the_loop_our_pods_rank_with_ordinary_ones(values):
+    assert set(list_priorities(render_chart(*SUMMIT, f"--set={values}")).values()) == {(0, "Never")}
 
 
 def test_the_placement_of_all_pods_and_of_one_group_are_values():
@@ -294,7 +371,7 @@ def test_the_quota_of_the_summit_bounds_the_autoscaler_and_leaves_room_for_an_up
     sizes = {policy["group"]: policy["max_workers"] for policy in json.loads(scaling["data"]["policies.yaml"])}
     needed = Counter()
     for item in (item for item in objects if item["kind"] in {"Deployment", "StatefulSet"}):
-        n_pods = sizes.get(item["metadata"]["name"], item["spec"]["replicas"]) + (item["kind"] == "Deployment")
+        n_pods = item["spec"].get("replicas", sizes.get(item["metadata"]["name"])) + (item["kind"] == "Deployment")
         requests = item["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]
         needed.update({name: n_pods * parse_quantity(requests[name]) for name in ("cpu", "memory")})
     for name, amount in needed.items():

@@ -18,6 +18,7 @@ from rapid.system.camera import load_and_register_camera
 from rapid.system.cluster.api import Cluster, EvictionBlockedError
 from rapid.system.cluster.canary_comparison import Comparison
 from rapid.system.cluster.elastic import ScalingPolicy
+from rapid.system.cluster.outdated_pods import replace_outdated_pods
 from rapid.system.cluster.rollout import choose_canary, drain, restart, roll_out, wait_until_settled
 from rapid.system.elastic import run_elastic
 from tests.cluster.chart import needs_helm, render_chart
@@ -177,6 +178,35 @@ def test_each_role_allows_what_its_commands_ask_for_and_nothing_else(plane: Cont
         Cluster("rapid", plane.client("nobody")).groups()
 
 
+def set_budget(plane: ControlPlane, n_pods: int, *, n_unready: int = 0) -> None:
+    """Give the science workers a new disruption budget, and wait until it applies."""
+    # A hollow pod can be replaced before the budget sees it leave. The old budget would miss it for two minutes.
+    budget = next(
+        item for item in render_summit() if item["kind"] == "PodDisruptionBudget" and item["metadata"]["name"] == NAME
+    )
+    budget["spec"]["maxUnavailable"] = n_pods
+    plane.kubectl("replace", "--force", "-f", "-", text=yaml.safe_dump(budget))
+    condition = f"--for=jsonpath={{.status.disruptionsAllowed}}={n_pods - n_unready}"
+    plane.kubectl("wait", condition, f"pdb/{NAME}", f"--timeout={TIMEOUT_S:g}s")
+
+
+def check_that_an_update_proceeds_only_within_the_budget(plane: ControlPlane, controller: Cluster) -> None:
+    """The StatefulSet itself stops at the first pod of a broken version."""
+    cluster, messages = Cluster("rapid", plane.client()), list[str]()
+    image = cluster.group(NAME).image
+    cluster.set_version(NAME, image="rapid:broken")
+    cluster.wait_for(lambda pods, _: any(pod.reason for pod in pods), timeout_s=TIMEOUT_S, what="a failing pod")
+    set_budget(plane, 2, n_unready=1)
+
+    replace_outdated_pods(controller, dry_run=False, report=messages.append)
+    assert messages == [f"{NAME}: evicted 1 of 2 outdated pods"]
+    assert next(pod.image for pod in cluster.pods() if pod.name == f"{NAME}-0") == image
+
+    cluster.set_version(NAME, image=image)
+    wait_until_settled(cluster, NAME, timeout_s=TIMEOUT_S)
+    set_budget(plane, 1)
+
+
 def test_the_controller_scales_up_for_a_backlog_within_its_permissions(
     plane: ControlPlane, node: HollowNode, tmp_path: object
 ) -> None:
@@ -199,6 +229,7 @@ def test_the_controller_scales_up_for_a_backlog_within_its_permissions(
     # As if its node were lost.
     cluster.remove(next(pod for pod in cluster.list_stateful_pods() if pod.group == BACKLOG))
     wait_until_settled(Cluster("rapid", plane.client()), BACKLOG, timeout_s=TIMEOUT_S)
+    check_that_an_update_proceeds_only_within_the_budget(plane, cluster)
     assert list_requested(plane, "rapid-elastic") == list_allowed("rapid-elastic")
 
 
@@ -320,25 +351,14 @@ def test_a_drain_continues_as_soon_as_the_budget_allows_it(
     plane: ControlPlane, cluster: Cluster, node: HollowNode
 ) -> None:
     messages: list[str] = []
-    budget = next(
-        item for item in render_summit() if item["kind"] == "PodDisruptionBudget" and item["metadata"]["name"] == NAME
-    )
-
-    def allow(n: int) -> None:
-        # A hollow pod can be replaced before the budget sees it leave. The old budget would miss it for two minutes.
-        budget["spec"]["maxUnavailable"] = n
-        plane.kubectl("replace", "--force", "-f", "-", text=yaml.safe_dump(budget))
-        plane.kubectl(
-            "wait", f"--for=jsonpath={{.status.disruptionsAllowed}}={n}", f"pdb/{NAME}", f"--timeout={TIMEOUT_S:g}s"
-        )
 
     def report(text: str) -> None:
         messages.append(text)
         if "waits" in text:
-            allow(len(pods))
+            set_budget(plane, len(pods))
 
     pods = [pod for pod in cluster.pods() if pod.group == NAME][:2]
-    allow(0)
+    set_budget(plane, 0)
     with pytest.raises(EvictionBlockedError, match="disruption budget"):
         cluster.evict(pods[0])
     with pytest.raises(RefusedError, match=f"{pods[0].name} cannot be evicted: Cannot evict"):
@@ -347,7 +367,7 @@ def test_a_drain_continues_as_soon_as_the_budget_allows_it(
     assert "disruption budget" in messages[0]
     assert sorted(text for text in messages if "is evicted" in text) == [f"{pod.name} is evicted" for pod in pods]
     wait_until_settled(cluster, NAME, timeout_s=TIMEOUT_S)
-    allow(3)
+    set_budget(plane, 3)
     with pytest.raises(RefusedError, match="UID"):  # another pod has the name now
         cluster.evict(pods[0])
 

@@ -15,6 +15,7 @@ from rapid.system.cluster.canary_comparison import DetectorSample, compare_versi
 from rapid.system.cluster.elastic import QueueLoad, ScalingController, ScalingDecider, ScalingPolicy
 from rapid.system.cluster.lost_nodes import find_lost_pods
 from rapid.system.cluster.models import Pod, Workload, WorkloadKind
+from rapid.system.cluster.outdated_pods import find_outdated_pods, is_updating
 from rapid.system.cluster.rollout import choose_canary
 from rapid.system.cluster.status import make_cluster_status
 from rapid.system.elastic import read_policies
@@ -273,6 +274,21 @@ def test_only_pods_of_lost_nodes_that_should_have_stopped_are_removed():
         late.model_copy(update={"name": "may still end", "ends_by": now}),
     ]
     assert find_lost_pods([late, *others], now) == [late]
+
+
+def test_outdated_workers_are_replaced_from_the_partition_on_and_the_failing_ones_first():
+    group = Workload(
+        name="g", kind=WorkloadKind.STATEFUL_SET, component="worker", image="", wanted=13, ready=10, updated=1,
+        partition=8, revision="new",
+    )  # fmt: skip
+    pods = [Pod(name=f"g-{ordinal}", group="g", is_ready=ordinal != 9, revision="old") for ordinal in range(11)]
+    pods += [Pod(name="g-11", group="g", revision="old", is_leaving=True), Pod(name="g-12", group="g", revision="new")]
+    pods += [Pod(name="other-9", group="other", revision="old")]
+    assert [pod.name for pod in find_outdated_pods(group, pods)] == ["g-9", "g-10", "g-8"]
+
+    assert is_updating(group)
+    for change in ({"updated": 5}, {"generation": 1}, {"component": "valkey"}):
+        assert not is_updating(group.model_copy(update=change)), change
 
 
 def test_one_worker_per_job_finishes_after_the_last_arrival_and_one_job():
