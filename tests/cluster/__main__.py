@@ -63,14 +63,14 @@ def keep_logs() -> None:
     print(f"The cluster's logs are in {LOGS}")
 
 
-def run_scenarios(arguments: list[str]) -> int:
+def run_scenarios(arguments: list[str], memory_bytes: int) -> int:
     """Run pytest in namespaces of its own; return its status."""
     pytest = [sys.executable, "-m", "pytest", "--noconftest", "-xv", "--durations=0", f"--basetemp={RUN}"]
     # The shell is process 1, and collects ended processes. With it the kernel ends all others, also if we are killed.
     isolation = ["setpriv", "--pdeathsig=KILL", "unshare", "--net", "--mount", "--ipc", "--pid", "--kill-child"]
     isolation += ["--mount-proc", "bash", "-c", '"$@"; exit', "-"]
     environment = os.environ | {"AWS_EC2_METADATA_DISABLED": "true", "KUBECACHEDIR": str(RUN / "kubectl")}
-    with limited_group("rapid-cluster-test", memory_bytes=MEMORY_BYTES) as group:
+    with limited_group("rapid-cluster-test", memory_bytes=memory_bytes) as group:
         command = group.child("tests").command([*isolation, *pytest, *arguments])
         with subprocess.Popen(command, cwd=ROOT, env=environment) as tests:
 
@@ -88,6 +88,7 @@ def main(
     *,
     scenarios: str = "tests/cluster/scenarios.py",
     make_images: Callable[[], dict[str, Image]] = build_images,
+    memory_bytes: int = MEMORY_BYTES,
 ) -> int:
     """Install, build and run; return the exit status."""
     os.environ["PATH"] = os.pathsep.join(
@@ -107,7 +108,7 @@ def main(
         fill_store(make_images())
         remove_old_layers()
         try:
-            if status := run_scenarios([scenarios, *arguments[is_optional:]]):
+            if status := run_scenarios([scenarios, *arguments[is_optional:]], memory_bytes):
                 keep_logs()
         finally:
             shutil.rmtree(RUN, ignore_errors=True)

@@ -58,6 +58,8 @@ class ControlPlane:
         Further users, with their groups. The password of each is its name.
     controllers
         Controllers to run; all that are on by default if left out.
+    node_lost_after_s
+        Time without a heartbeat after which a node is lost.
     """
 
     def __init__(
@@ -67,6 +69,7 @@ class ControlPlane:
         address: str = "127.0.0.1",
         users: dict[str, str] | None = None,
         controllers: Sequence[str] = ("*",),
+        node_lost_after_s: int = NODE_LOST_AFTER_S,
     ) -> None:
         self.folder, self.address, self.users = folder, address, GROUPS | (users or {})
         self.port = free_port()
@@ -74,6 +77,7 @@ class ControlPlane:
         self.certificate = folder / "certificates" / "apiserver.crt"
         self.audit = folder / "audit.log"
         self._controllers = ",".join(controllers)
+        self._node_lost_after_s = node_lost_after_s
         self._running: list[subprocess.Popen[bytes]] = []
 
     def __enter__(self) -> "ControlPlane":
@@ -118,7 +122,7 @@ class ControlPlane:
         self.run(
             "kube-controller-manager", f"--kubeconfig={self.kubeconfig(ADMIN)}", "--leader-elect=false", "--secure-port=0",
             f"--controllers={self._controllers}", f"--service-account-private-key-file={key}",
-            f"--root-ca-file={self.certificate}", f"--node-monitor-grace-period={NODE_LOST_AFTER_S}s",
+            f"--root-ca-file={self.certificate}", f"--node-monitor-grace-period={self._node_lost_after_s}s",
         )  # fmt: skip
 
     def run(self, program: str, *arguments: str) -> "subprocess.Popen[bytes]":

@@ -1,7 +1,8 @@
 """A fake node that reports each pod as running and ready, so that the real controllers can proceed."""
 
 import threading
-from collections.abc import Collection
+from collections.abc import Callable, Collection
+from functools import partial
 
 from kubernetes import client, watch
 
@@ -28,6 +29,8 @@ class HollowNode:
     ----------
     broken
         Images whose pods never get ready.
+    start_s, stop_s
+        Time that a pod takes to get ready, and to end. Only a pod that names a node waits for its end.
 
     Attributes
     ----------
@@ -35,9 +38,13 @@ class HollowNode:
         The image of each pod, by its name, after each change.
     """
 
-    def __init__(self, plane: ControlPlane, *, broken: Collection[str] = ()) -> None:
+    def __init__(
+        self, plane: ControlPlane, *, broken: Collection[str] = (), start_s: float = 0.0, stop_s: float = 0.0
+    ) -> None:
         self.images: list[dict[str, str]] = [{}]
         self._broken = broken
+        self._start_s, self._stop_s = start_s, stop_s
+        self._timers: list[threading.Timer] = []
         self._core = client.CoreV1Api(plane.client())
         self._stop = threading.Event()
 
@@ -55,6 +62,9 @@ class HollowNode:
     def __exit__(self, *_: object) -> None:
         self._stop.set()
         self._thread.join()
+        for timer in self._timers:
+            timer.cancel()
+            timer.join()
 
     def _watch_pods(self, version: str) -> None:
         while not self._stop.is_set():
@@ -78,8 +88,20 @@ class HollowNode:
             status = broken(container) if container.image in self._broken else READY
             # With the uid, as a kubelet does it: the pod's successor has the same name, and may have another image.
             change = {"metadata": {"uid": pod.metadata.uid}, "status": status}
-            try:
-                self._core.patch_namespaced_pod_status(pod.metadata.name, "rapid", change)
-            except client.ApiException as error:
-                if error.status not in REPLACED:
-                    raise
+            self._send(
+                self._start_s, partial(self._core.patch_namespaced_pod_status, pod.metadata.name, "rapid", change)
+            )
+        elif kind == "MODIFIED" and pod.metadata.deletion_grace_period_seconds:
+            end = {"gracePeriodSeconds": 0, "preconditions": {"uid": pod.metadata.uid}}
+            self._send(self._stop_s, partial(self._core.delete_namespaced_pod, pod.metadata.name, "rapid", body=end))
+
+    def _send(self, delay_s: float, request: Callable[[], object]) -> None:
+        if delay_s:
+            self._timers.append(threading.Timer(delay_s, self._send, (0.0, request)))
+            self._timers[-1].start()
+            return
+        try:
+            request()
+        except client.ApiException as error:
+            if error.status not in REPLACED:
+                raise

@@ -17,7 +17,7 @@ from pathlib import Path
 from kubernetes import client
 
 from tests.cluster.control_groups import ControlGroup, own_group
-from tests.cluster.control_plane import ADMIN, ControlPlane
+from tests.cluster.control_plane import ADMIN, NODE_LOST_AFTER_S, ControlPlane
 from tests.cluster.image_store import PAUSE, copy_store
 from tests.support import waiting
 
@@ -118,7 +118,7 @@ class Node:
 
 
 @contextlib.contextmanager
-def two_nodes(folder: Path) -> Iterator[tuple[ControlPlane, dict[str, Node]]]:
+def two_nodes(folder: Path, *, lost_after_s: int = NODE_LOST_AFTER_S) -> Iterator[tuple[ControlPlane, dict[str, Node]]]:
     """Run a cluster; yield its control plane, and its nodes by name."""
     is_isolated = os.getppid() == 1 and not ip("route show table all")
     assert is_isolated, "nodes run only in namespaces of their own; use make cluster-test"
@@ -127,7 +127,10 @@ def two_nodes(folder: Path) -> Iterator[tuple[ControlPlane, dict[str, Node]]]:
     ip(f"address add {GATEWAY}/24 dev nodes")
     Path("/proc/sys/net/ipv4/ip_forward").write_text("1")
     users = {f"system:node:node-{number}": "system:nodes" for number in NUMBERS} | {PROXY: "proxies"}
-    with ControlPlane(folder, address=GATEWAY, users=users) as plane, contextlib.ExitStack() as running:
+    with (
+        ControlPlane(folder, address=GATEWAY, users=users, node_lost_after_s=lost_after_s) as plane,
+        contextlib.ExitStack() as running,
+    ):
         admin, names = plane.kubeconfig(ADMIN), folder / "Corefile"
         plane.run("kube-scheduler", f"--kubeconfig={admin}", "--leader-elect=false", "--secure-port=0")
         names.write_text(f".:53 {{\n bind {GATEWAY}\n kubernetes cluster.local {{\n  kubeconfig {admin}\n }}\n}}\n")

@@ -52,6 +52,10 @@ class ActiveOpticsLoop:
         config = json.dumps({f"{CAMERA}-FROM-OCS_{kind}": ",".join(map(str, visits))})
         asyncio.run(self._ocps.cmd_execute.set_start(config=config))
 
+    def reconnect(self) -> None:
+        """Close the connections of OCPS, which has no timeout by which it would notice that Valkey's node is lost."""
+        self._ocps.redis.connection_pool.disconnect()
+
     def read(self, visit: int, extra: int | None = None, *, timeout_s: float = WAIT_S) -> dict[str, np.ndarray]:
         """Poll until all four corners have a table; return the wavefronts that have values [um], or none if MTAOS refuses."""
         model = make_model(self._mtaos, self._observatory.butler)

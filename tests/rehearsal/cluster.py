@@ -1,6 +1,7 @@
 """Install the chart with Helm on the two real nodes of `tests.cluster.nodes`.
 
-No operator runs: the secrets are made here from the chart's VaultSecret objects, and folders take the place of NFS.
+No operator runs: the secrets are made here from the chart's VaultSecret objects, folders take the place of NFS,
+and the observatory runs the PgBouncer that the chart's Pooler describes.
 """
 
 import contextlib
@@ -20,10 +21,12 @@ from tests.cluster.nodes import Node, ip, wait_until
 from tests.rehearsal.deployment import WAIT_S, Deployment
 from tests.rehearsal.observatory import Observatory
 
-NAMESPACES = ("rapid", "rapid-analysis", "sasquatch")
-CUSTOM_KINDS = ("VaultSecret", "GafaelfawrIngress", "KafkaUser")
+NAMESPACES = ("rapid", "rapid-analysis", "sasquatch", "cloudnativepg")
+CUSTOM_KINDS = ("VaultSecret", "GafaelfawrIngress", "KafkaUser", "Pooler")
 LOST_NODE, KEPT_NODE = "node-1", "node-2"
-"""Valkey runs on the node that is kept. `tests.cluster.scenarios` loses its node too."""
+
+NODE_LOST_AFTER_S = 50
+"""Kubernetes' default for the time without a heartbeat after which a node is lost."""
 
 
 def define_kind(kind: str, api_version: str) -> dict:
@@ -76,11 +79,6 @@ class Cluster(Deployment):
             spec = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
             yield make_object("PersistentVolumeClaim", share["name"], spec=spec)
             yield make_volume(share["name"], spec, self.observatory.shares[share["mountPath"]])
-        (valkey_claim,) = self.find("StatefulSet", "rapid-valkey")["spec"]["volumeClaimTemplates"]
-        valkey = make_volume("data-rapid-valkey-0", valkey_claim["spec"], self.folder / "valkey")
-        on_node = {"key": "kubernetes.io/hostname", "operator": "In", "values": [KEPT_NODE]}
-        valkey["spec"]["nodeAffinity"] = {"required": {"nodeSelectorTerms": [{"matchExpressions": [on_node]}]}}
-        yield valkey
 
     def _apply(self, arguments: list[str]) -> None:
         self._plane.kubectl("apply", "-f", "-", text=yaml.safe_dump_all(self._list_prerequisites()))
@@ -146,18 +144,43 @@ class Cluster(Deployment):
         assert "Preempted" not in self._plane.kubectl("events", "-A").stdout
         return {pod["metadata"]["name"]: pod["status"]["phase"] for pod in self._list_pods()}
 
-    @contextlib.contextmanager
-    def without_a_node(self) -> Iterator[None]:
-        def list_pods() -> list[str]:
-            there = (pod["metadata"] for pod in self._list_pods() if pod["spec"].get("nodeName") == LOST_NODE)
-            return [pod["name"] for pod in there if "deletionTimestamp" not in pod]
+    def _list_names(self, group: str, node: str) -> list[str]:
+        """Return the names of a group's pods on a node, apart from those that are ending."""
+        there = (pod["metadata"] for pod in self._list_pods() if pod["spec"].get("nodeName") == node)
+        running = (pod["name"] for pod in there if "deletionTimestamp" not in pod)
+        return [name for name in running if name.startswith(f"rapid-{group}")]
 
-        node, lost = self._nodes[LOST_NODE], list_pods()
-        assert lost
-        print(f"{LOST_NODE} is lost with {', '.join(lost)}")
+    def _replace(self, pod: str, node: str) -> None:
+        """Delete a pod, and have its replacement start on a node."""
+        (other_node,) = self._nodes.keys() - {node}
+        self._plane.kubectl("cordon", other_node)
+        self._plane.kubectl("delete", "pod", pod)
+        self._wait_for_pods()
+        self._plane.kubectl("uncordon", other_node)
+
+    def _place(self, group: str, node: str) -> None:
+        """See to it that a node has a pod of a group."""
+        (other_node,) = self._nodes.keys() - {node}
+        if not self._list_names(group, node):
+            self._replace(self._list_names(group, other_node)[0], node)
+
+    def prepare_loss(self, *, with_valkey: bool) -> None:
+        self._place("valkey", LOST_NODE if with_valkey else KEPT_NODE)
+        for group in ("head", "publish", "gather", "worker-wavefront", "worker-science", "elastic"):
+            self._place(group, LOST_NODE)
+        for group in ("head", "publish", "gather", "worker-wavefront", "worker-backlog", "display"):
+            self._place(group, KEPT_NODE)
+        for role, leader in self.find_leaders().items():
+            if leader in self._list_names(role, KEPT_NODE):
+                self._replace(leader, KEPT_NODE)  # its standby takes over
+
+    @contextlib.contextmanager
+    def losing(self) -> Iterator[None]:
+        node = self._nodes[LOST_NODE]
+        print(f"{LOST_NODE} is lost with {', '.join(self._list_names('', LOST_NODE))}")
         node.switch_off()
         yield
-        wait_until(lambda: not list_pods(), "the eviction of its pods")
+        wait_until(lambda: not self._list_names("", LOST_NODE), "the eviction of its pods")
         self._wait_for_pods()
         node.start()
         wait_until(node.is_ready, f"{node.name} ready")

@@ -7,8 +7,11 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 from typing import Any
 
+import redis
+
 from tests.cluster.chart import CHART, make_secrets, render_chart
-from tests.rehearsal.observatory import Observatory
+from tests.rehearsal.observatory import CAMERA, Observatory
+from tests.support.waiting import wait_until
 
 WAIT_S = 900.0
 """Timeout for any wait [s]. It is long enough for a busy machine."""
@@ -40,6 +43,24 @@ class Deployment(ABC):
         ours = (item for item in self.objects if "namespace" not in item["metadata"])
         return next((item for item in ours if (item["kind"], item["metadata"]["name"]) == (kind, name)), None)
 
+    def redis_url(self, role: str) -> str:
+        """Return the URL with which a role logs in to Valkey, for use outside the pods."""
+        return self.secrets["rapid-redis"][role].replace(
+            "rapid-valkey:6379", "{}:{}".format(*self.address("rapid-valkey"))
+        )
+
+    def find_leaders(self) -> dict[str, str]:
+        """Return the pods of the active head and the active publisher, by role."""
+        prefix = f"rapid:{{{CAMERA}}}:"
+        with redis.Redis.from_url(self.redis_url("head"), decode_responses=True) as client:
+
+            def read_holders() -> dict[str, str]:
+                holders = {"head": client.hget(f"{prefix}leader", "id"), "publish": client.get(f"{prefix}publish_lead")}
+                return holders if all(holders.values()) else {}
+
+            holders = wait_until(read_holders, "the leaders", timeout_s=WAIT_S)
+        return {role: holder.partition("/")[0] for role, holder in holders.items()}
+
     @abstractmethod
     def _apply(self, arguments: list[str]) -> None:
         """Run the pods of `objects`, which Helm has made from these arguments."""
@@ -61,5 +82,9 @@ class Deployment(ABC):
         """Return the phase of each pod, and check that none has been preempted."""
 
     @abstractmethod
-    def without_a_node(self) -> AbstractContextManager[None]:
-        """Return a context in which a node is lost."""
+    def prepare_loss(self, *, with_valkey: bool) -> None:
+        """Choose what will be lost: the active head and publisher, a gather, a science worker and a wavefront worker."""
+
+    @abstractmethod
+    def losing(self) -> AbstractContextManager[None]:
+        """Return a context that begins with the prepared loss. After it, all pods run again."""

@@ -1,4 +1,4 @@
-"""The observatory around the chart: a small camera, its buckets, Kafka, the Butler, PostgreSQL and ConsDB."""
+"""The observatory around the chart: a small camera, its buckets, Kafka, the Butler, PostgreSQL, PgBouncer and ConsDB."""
 
 import contextlib
 import json
@@ -10,6 +10,7 @@ from pathlib import Path
 from unittest import mock
 
 import numpy as np
+import sqlalchemy as sa
 import yaml
 from lsst.daf.butler import Butler, CollectionType, DatasetType
 
@@ -22,12 +23,13 @@ from replay.simulated import render
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import make_plan
 from replay.simulated.reference_catalogue import write_reference_catalogue
-from tests.cluster.chart import CHART, VAULT
+from tests.cluster.chart import CHART, VAULT, read_pooler_parameters
 from tests.integration.rapid.outside.kafka.conftest import Broker
 from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository
 from tests.integration.rapid.publish.real_consdb import RealConsDB, serve_real_consdb
 from tests.integration.rapid.publish.real_rubintv import BUCKET, today
 from tests.support.kafka_login import serve_login
+from tests.support.pgbouncer import serve_pgbouncer
 from tests.support.postgres import serve_postgres
 from tests.support.s3 import CREDENTIALS, S3Server, serve_s3
 
@@ -71,7 +73,7 @@ class Observatory:
     s3: S3Server
     broker: Broker
     kafka_servers: str
-    results_url: str
+    pooler_url: sa.URL
     consdb: RealConsDB
     butler: AosRepository
 
@@ -94,6 +96,7 @@ class Observatory:
             self.shares[f"/{name}"] = self.folder / name
             self.shares[f"/{name}"].mkdir()
         self._n_taken = 0
+        self._held_files: dict[str, bytes] | None = None
         self._put_old_nights()
         self._put_reference_catalogue()
 
@@ -132,7 +135,8 @@ class Observatory:
             f"{name.lower()}={CREDENTIALS[name]}\n" for name in ("AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY")
         )
         return VAULT | {
-            "results-url": self.results_url,
+            # No such host exists, so that only the chart's way to the pooler works.
+            "results-url": str(self.pooler_url.set(host="postgres.invalid")),
             "butler-aws-credentials.ini": f"[butler]\n{keys}",
             "rubintv-aws-credentials.ini": f"[{RUBINTV_PROFILE}]\n{keys}",
         }
@@ -151,6 +155,7 @@ class Observatory:
             "settings": settings,
             "files": {"cameras": {f"{CAMERA}.yaml": define_camera()}},
             "kafka": {"servers": self.kafka_servers},
+            "pooler": {"address": self.pooler_url.host},
             "global": {"host": "localhost", "vaultSecretsPath": "secret/phalanx/summit"},
         }
 
@@ -189,8 +194,21 @@ class Observatory:
         self.consdb.register(CAMERA, exposure_id, image_type, DETECTORS)
         self._upload(files)
 
+    @contextlib.contextmanager
+    def holding_raws(self) -> Iterator[None]:
+        """Return a context at whose end the raws arrive. So their simulation does not count towards a measured time."""
+        files = self._held_files = {}
+        try:
+            yield
+        finally:
+            self._held_files = None
+        self._upload(files)
+
     def _upload(self, files: dict[str, bytes]) -> None:
         """Put files into their buckets. As at the summit, only FITS files are announced."""
+        if self._held_files is not None:
+            self._held_files |= files
+            return
         for key, data in files.items():
             bucket = CORNER_BUCKET if "_SW" in key else SCIENCE_BUCKET
             self.bucket.put_object(Bucket=bucket, Key=key, Body=data)
@@ -225,9 +243,10 @@ def run_observatory(folder: Path, host: str) -> Iterator[Observatory]:
     load_and_register_camera(str(folder / f"{CAMERA}.yaml"))
     with contextlib.ExitStack() as running:
         with ThreadPoolExecutor() as threads:
-            servers = serve_s3(host), serve_postgres(host), serve_real_consdb(folder / "consdb.log", host)
+            servers = serve_s3(host), serve_postgres(), serve_real_consdb(folder / "consdb.log", host)
             starting = [threads.submit(running.enter_context, server) for server in servers]
             broker, butler = Broker(), AosRepository(folder)
         s3, results_url, consdb = (start.result() for start in starting)
+        pooler_url = sa.make_url(running.enter_context(serve_pgbouncer(results_url, host, read_pooler_parameters())))
         kafka_servers = running.enter_context(serve_login(broker.servers, "rapid", VAULT["kafka-password"], host=host))
-        yield Observatory(folder, s3, broker, kafka_servers, results_url, consdb, butler)
+        yield Observatory(folder, s3, broker, kafka_servers, pooler_url, consdb, butler)

@@ -6,6 +6,7 @@ This needs no root and no image. It does not test what Kubernetes itself does: p
 import contextlib
 import os
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -23,6 +24,7 @@ from tests.rehearsal.observatory import Observatory
 from tests.support.waiting import wait_until
 
 HOST = "127.0.0.1"
+VALKEY_POD = "rapid-valkey-0"
 CACHE_VARIABLES = ("NUMBA_CACHE_DIR", "MPLCONFIGDIR")
 """These are left out, so that the processes use the developer's caches instead of the image's."""
 
@@ -69,6 +71,7 @@ class Processes(Deployment):
         super().__init__(observatory, folder, {"autoscaler": "none"})  # it needs Kubernetes
         observatory.name_repository(observatory.butler.root)
         self._pods: dict[str, Pod] = {}
+        self._doomed: list[str] = []
         self._ports: dict[str, int] = {}
         """The port of each pod. A replacement keeps it, as it keeps the address of its Service."""
 
@@ -101,7 +104,10 @@ class Processes(Deployment):
             subprocess.run(command, env=variables, cwd=folder, check=True, timeout=WAIT_S)
         command, variables = self._prepare(name, main, spec, port)
         with log.open("ab") as output:
-            process = psutil.Popen(command, env=variables, cwd=folder, stdout=output, stderr=output)
+            # With a session of its own, a pod gets its own share of the cores, as it does in Kubernetes.
+            process = psutil.Popen(
+                command, env=variables, cwd=folder, stdout=output, stderr=output, start_new_session=True
+            )
         return Pod(template, port, process, log)
 
     def _prepare(self, name: str, container: dict, spec: dict, port: int) -> tuple[list[str], dict[str, str]]:
@@ -175,10 +181,32 @@ class Processes(Deployment):
             for pod in pods:
                 pod.send("resume")
 
-    def without_a_node(self):
+    def prepare_loss(self, *, with_valkey: bool) -> None:
+        self._doomed = [
+            *self.find_leaders().values(),
+            "rapid-gather-0",
+            "rapid-worker-science-0",
+            "rapid-worker-wavefront-0",
+        ]
+        self._doomed += [VALKEY_POD] if with_valkey else []
+
+    @contextlib.contextmanager
+    def losing(self) -> Iterator[None]:
+        """Kill the pods. Only Valkey is replaced at once, and without its data."""
+        lost = {name: self._pods.pop(name) for name in self._doomed}
+        for pod in lost.values():
+            pod.send("kill")
+            pod.process.wait(WAIT_S)
+        if valkey := lost.get(VALKEY_POD):
+            shutil.rmtree(self.folder / VALKEY_POD)
+            self._pods[VALKEY_POD] = self._start(VALKEY_POD, valkey.template)
+        yield
+        self._apply([])
+
+    def crowd_the_nodes(self):
         pytest.skip("only the cluster has nodes")
 
-    crowd_the_nodes = read_phases = without_a_node
+    read_phases = crowd_the_nodes
 
     def close(self) -> None:
         """End all processes."""

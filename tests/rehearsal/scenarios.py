@@ -5,50 +5,64 @@
 
 import asyncio
 import contextlib
+import io
 import json
 import os
 import re
 import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import AbstractContextManager
 from functools import partial
 
 import httpx
 import numpy as np
 import pytest
 import redis
+from astropy.io import fits
 
+from rapid.board.control.store import ControlStore
+from rapid.board.dispatch.board import JobQueue
+from rapid.client import RapidClient
+from rapid.definitions.camera.store import load_camera
+from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.publish.consdb_comparison import ConsDBReader
 from tests.cluster.nodes import GATEWAY, two_nodes
 from tests.integration.rapid.head.requests.real_ocps import SalIndex, start_ocps
 from tests.integration.rapid.publish.real_rubintv import serving
 from tests.integration.rapid.publish.test_real_mtaos import import_observatory
 from tests.rehearsal.active_optics import ActiveOpticsLoop
-from tests.rehearsal.cluster import Cluster
+from tests.rehearsal.cluster import NODE_LOST_AFTER_S, Cluster
 from tests.rehearsal.deployment import WAIT_S, Deployment
-from tests.rehearsal.observatory import CAMERA, CORNERS, RUBINTV_PROFILE, SCIENCE, run_observatory
+from tests.rehearsal.observatory import CAMERA, CORNERS, RUBINTV_PROFILE, SCIENCE, SCIENCE_BUCKET, run_observatory
 from tests.rehearsal.processes import HOST, Processes
+from tests.rehearsal.settings_change import measure_settings_change
+from tests.rehearsal.times import report_time
 from tests.support import waiting
 
 pytestmark = [pytest.mark.timeout(3600), pytest.mark.filterwarnings("ignore")]  # those of the observatory's code
 
 OFFSET_UM = (2000.0, -1500.0)
 PIPELINES = {"quicklook", "donut", "wavefront"}
+STANDBYS = (*(f"roles.{role}.replicas=2" for role in ("head", "gather", "publish")), "workers.wavefront.replicas=2")
 wait_until = partial(waiting.wait_until, timeout_s=WAIT_S, interval_s=3.0)
 
 
 @pytest.fixture(scope="module")
-def summit(tmp_path_factory) -> Iterator[Deployment]:
-    """The chart in shadow mode, beside the observatory."""
+def summit(request, tmp_path_factory) -> Iterator[Deployment]:
+    """The chart beside the observatory. It begins in shadow mode, unless that test is left out."""
+    begins_in_shadow = any("shadow_mode" in test.name for test in request.session.items)
     folder, neighbours = tmp_path_factory.mktemp("pods"), tmp_path_factory.mktemp("observatory")
     with contextlib.ExitStack() as running:
         if os.environ["REHEARSAL_STAGE"] == "cluster":
-            machines = running.enter_context(two_nodes(tmp_path_factory.getbasetemp() / "cluster"))
+            machines = running.enter_context(
+                two_nodes(tmp_path_factory.getbasetemp() / "cluster", lost_after_s=NODE_LOST_AFTER_S)
+            )
             deployment = Cluster(running.enter_context(run_observatory(neighbours, GATEWAY)), folder, *machines)
         else:
             deployment = Processes(running.enter_context(run_observatory(neighbours, HOST)), folder)
             running.callback(deployment.close)
-        deployment.install("shadow=true")
+        deployment.install(*(["shadow=true"] if begins_in_shadow else STANDBYS))
         yield deployment
 
 
@@ -92,12 +106,12 @@ def list_summaries(summit: Deployment, exposure: int) -> list[dict]:
     return json.loads(get(summit, "rapid-display", f"/rapid/api/exposures/{exposure}/versions") or "[]")
 
 
-def wait_for_verdict(summit: Deployment, exposure: int) -> None:
+def wait_for_verdict(summit: Deployment, exposure: int, *, interval_s: float = 3.0) -> None:
     def is_judged() -> bool:
         versions = list_summaries(summit, exposure)
         return any(item["pipeline"] == "quicklook" and item["is_complete"] and item["verdict"] for item in versions)
 
-    wait_until(is_judged, f"the verdict of {exposure}")
+    wait_until(is_judged, f"the verdict of {exposure}", interval_s=interval_s)
 
 
 def read_answer(summit: Deployment, visit: int) -> dict | None:
@@ -115,6 +129,13 @@ def close_loop(loop: ActiveOpticsLoop, visit: int, physical_filter: str, *, n_co
     assert len(wavefronts_um) == n_corners
     loop.correct(wavefronts_um, physical_filter)
     print(f"{visit}: corrected after {time.monotonic() - start_s:.0f} s; the offset is {loop.offset_um.round()} um")
+
+
+def test_a_changed_setting_reaches_all_workers_of_the_summit(tmp_path):
+    if os.environ["REHEARSAL_STAGE"] == "cluster":
+        pytest.skip("it has a control plane of its own")
+    n_workers, seconds = measure_settings_change(tmp_path)
+    report_time(f"a setting reaches {n_workers} workers", seconds)
 
 
 def test_shadow_mode_judges_an_exposure_and_leaves_the_stores_of_the_neighbours_alone(summit, loop):
@@ -138,6 +159,16 @@ def test_a_corner_without_donuts_does_not_stall_the_active_optics(loop):
     close_loop(loop, loop.expose("r_57", dark_corner="R04"), "r_57", n_corners=3)
 
 
+def test_the_raws_have_the_header_conventions_of_the_real_camera(summit):
+    bucket = summit.observatory.bucket
+    keys = (item["Key"] for item in bucket.list_objects_v2(Bucket=SCIENCE_BUCKET)["Contents"])
+    raw = bucket.get_object(Bucket=SCIENCE_BUCKET, Key=max(key for key in keys if key.endswith(".fits")))
+    header = fits.getheader(io.BytesIO(raw["Body"].read()))
+    assert header["FOCUSZ"] < -1.0, "the hexapod's position in focus is not zero"
+    assert header["SHUTTIME"] != header["EXPTIME"]
+    assert (header["VIGNETTE"], header["TRACKSYS"]) == ("NO", "RADEC")
+
+
 def test_raws_are_announced_through_kafka(summit):
     taken = re.compile(r'rapid_kafka_records_total\{outcome="taken",topic="lsst.s3.(raw|wf).lsstcam"\} [1-9]')
     wait_until(lambda: len(taken.findall(get(summit, "rapid-head", "/metrics"))) == 2, "announcements of both buckets")
@@ -155,13 +186,6 @@ def test_mtaos_is_answered_while_pods_are_lost_and_the_filter_is_changed(summit,
         assert reading.result() == {}
         print(f"{visit}: refused after {time.monotonic() - start_s:.0f} s")
     close_loop(loop, visit, "i_39")
-
-
-def test_an_exposure_is_judged_and_corrected_while_a_node_is_lost(summit, loop):
-    with summit.without_a_node():
-        visit = loop.expose("i_39")
-        close_loop(loop, visit, "i_39")
-        wait_for_verdict(summit, visit)
 
 
 def test_an_exposure_survives_an_upgrade_of_all_roles(summit, loop):
@@ -225,6 +249,57 @@ def test_a_full_array_pair_needs_no_wavefront_worker_and_mtaos_refuses_too_few_c
         wait_until(lambda: summit.observatory.list_tables(extra) == list(SCIENCE), "the tables of the pair")
     assert loop.read(intra, extra, timeout_s=75.0) == {}
     assert summit.observatory.list_tables(extra) == list(SCIENCE)
+
+
+def time_exposure(summit: Deployment, loop: ActiveOpticsLoop, loss: AbstractContextManager, what: str) -> int:
+    """Report the time from a loss until an exposure that arrives with it has its complete verdict and its wavefronts."""
+    with contextlib.ExitStack() as lasting, ThreadPoolExecutor() as mtaos:
+        with summit.observatory.holding_raws():
+            visit = loop.expose("i_39")
+            start_s = time.monotonic()
+            lasting.enter_context(loss)
+
+        def time_wavefronts() -> None:
+            wait_until(lambda: len(loop.read(visit)) == len(CORNERS), f"wavefronts of {visit}", interval_s=0.5)
+            report_time(f"{what}, wavefronts", time.monotonic() - start_s)
+
+        reading = mtaos.submit(time_wavefronts)
+        wait_for_verdict(summit, visit, interval_s=0.5)
+        report_time(f"{what}, verdict", time.monotonic() - start_s)
+        reading.result()
+    return visit
+
+
+@contextlib.contextmanager
+def open_control(summit: Deployment) -> Iterator[ControlStore]:
+    with JobQueue(summit.redis_url("operator"), CAMERA) as job_queue:
+        yield ControlStore(job_queue.connection, load_camera(CAMERA), default_pipeline_registry())
+
+
+@pytest.mark.parametrize("with_valkey", [False, True], ids=["without Valkey", "with Valkey"])
+def test_verdicts_wavefronts_settings_and_requests_outlast_a_loss(summit, loop, with_valkey):
+    """As processes, pods are killed. In the cluster, their node is switched off."""
+    summit.install(*STANDBYS)
+    summit.prepare_loss(with_valkey=with_valkey)
+    loop.reconnect()
+    close_loop(loop, loop.expose("i_39"), "i_39")  # the first exposure of new pods is slow
+    time_exposure(summit, loop, contextlib.nullcontext(), "nothing lost")
+
+    patterns = {f"before_{len(summit.observatory.exposures)}": "R22"}
+    with open_control(summit) as control, RapidClient(summit.redis_url("operator"), CAMERA) as client:
+        state = control.change({"patterns": patterns}, by="ann", door="cli").state
+        request = client.request(exposures=[summit.observatory.exposures[-1] + 1], detectors="science")
+        assert request.wait_accepted(WAIT_S)
+
+    visit = time_exposure(summit, loop, summit.losing(), f"loss {'with' if with_valkey else 'without'} Valkey")
+
+    with open_control(summit) as control, RapidClient(summit.redis_url("operator"), CAMERA) as client:
+        assert control.read().state == state
+        assert client.find(request.ticket).wait(WAIT_S).exposures
+    if with_valkey:
+        wait_until(lambda: "board_lost_data" in get(summit, "rapid-display", "/rapid/api/alerts"), "the alert")
+    loop.reconnect()
+    close_loop(loop, visit, "i_39")
 
 
 def test_the_pods_of_the_observatory_survive_the_night_and_a_full_cluster(summit, loop):

@@ -26,12 +26,12 @@ roles:
   head: {replicas: 1, resources: &little {requests: {cpu: 100m, memory: 256Mi}}}
   gather: {replicas: 1, resources: *little}
   display: {replicas: 1, resources: *little}
-  publish: {resources: *little}
+  publish: {replicas: 1, resources: *little}
 workers:
   science: {replicas: 1, shadowReplicas: 1, resources: *little}
   backlog: {replicas: 1, resources: *little}
-  wavefront: {replicas: 1, resources: *little}
+  wavefront: {replicas: 1, shadowReplicas: 1, resources: *little}
+  guider: {replicas: 0, shadowReplicas: 0}
 valkey: {resources: *little}
 scalingPolicies:
   - {group: rapid-worker-backlog, pools: [science, build], min_workers: 1, max_workers: 1}
-  - {group: rapid-worker-wavefront, pools: [wavefront], min_workers: 1, max_workers: 1}
