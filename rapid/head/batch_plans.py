@@ -4,12 +4,16 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 
 from rapid.definitions.camera.models import Camera, DetectorPurpose
-from rapid.definitions.pipeline.models import PipelineRegistry
+from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.pipeline.models import PipelineRegistry, is_wavefront_pipeline
 from rapid.definitions.pipeline.store import choose_pipelines, load_pipeline
 from rapid.outside.arrival.models import RawHeader
 
 WAVEFRONT_PIPELINE_KEY = "wavefront sensors"
 """Key of the wavefront sensors' pipeline among the pipelines by image type."""
+
+IN_FOCUS_SKY_TYPES = frozenset({ImageType.SCIENCE, ImageType.ACQ, ImageType.ENGTEST})
+"""Image types whose wavefront sensors get the operator's pipeline if the rules have no wavefront pipeline at all."""
 
 
 @dataclass(frozen=True)
@@ -50,6 +54,43 @@ def expected_detectors(camera: Camera, *, read_out_names: frozenset[str] | None 
     return frozenset(expected)
 
 
+def find_main_override(overrides: Mapping[str, str] | Mapping[ImageType, str], image_type: ImageType) -> str | None:
+    """Return the operator's choice of the science detectors' main pipeline; None leaves it to the rules.
+
+    A wavefront pipeline that is chosen for defocused pairs runs beside their main pipeline, and does not replace it.
+    """
+    name = overrides.get(image_type)
+    if name is not None and image_type is ImageType.CWFS and is_wavefront_pipeline(name):
+        return None
+    return name
+
+
+def _replace_wavefront_pipeline(names: list[str], chosen: str) -> list[str]:
+    return [*(name for name in names if not is_wavefront_pipeline(name)), chosen]
+
+
+def _choose_pipeline_names(
+    raw: RawHeader, purpose: DetectorPurpose, registry: PipelineRegistry, overrides: Mapping[str, str]
+) -> list[str]:
+    """Return the pipelines of a raw: those of the rules, except where the operator has chosen others."""
+    info = raw.info
+    names = [pipeline.name for pipeline in choose_pipelines(info, dict(raw.header), registry, purpose=purpose)]
+    if info.is_guider:
+        return names
+
+    if purpose is DetectorPurpose.SCIENCE and info.image_type in overrides:
+        if main_name := find_main_override(overrides, info.image_type):
+            return [main_name, *names[1:]]
+        return _replace_wavefront_pipeline(names, overrides[info.image_type])
+
+    if purpose is DetectorPurpose.WAVEFRONT and WAVEFRONT_PIPELINE_KEY in overrides:
+        has_wavefront_rule = registry.find_wavefront_pipeline(info.camera, ImageType.SCIENCE, purpose) is not None
+        is_fitted_without_rule = not has_wavefront_rule and info.image_type in IN_FOCUS_SKY_TYPES
+        if any(map(is_wavefront_pipeline, names)) or is_fitted_without_rule:
+            return _replace_wavefront_pipeline(names, overrides[WAVEFRONT_PIPELINE_KEY])
+    return names
+
+
 def plan_batches(
     arrived_raws: Collection[RawHeader],
     *,
@@ -78,20 +119,14 @@ def plan_batches(
         Detectors that are excluded, with the reason.
     pipelines
         The operator's overrides of the science detectors' pipelines, by image type. The key `WAVEFRONT_PIPELINE_KEY`
-        replaces the pipeline that runs on wavefront sensors in addition to their quick look.
+        replaces the wavefront pipeline of the wavefront sensors, on the images for which the rules have one.
     """
     backlog_reasons, excluded, pipelines = backlog_reasons or {}, excluded or {}, pipelines or {}
     raws_by_pipeline: dict[tuple[str, bool], list[RawHeader]] = {}
     for raw in arrived_raws:
         detector = camera.by_id[raw.info.detector]
         is_science = detector.purpose is DetectorPurpose.SCIENCE and not raw.info.is_guider
-        chosen_pipeline, *additional = choose_pipelines(raw.info, dict(raw.header), registry, purpose=detector.purpose)
-        pipeline_names = [chosen_pipeline.name, *(pipeline.name for pipeline in additional)]
-        if is_science:
-            pipeline_names[0] = pipelines.get(raw.info.image_type.value, pipeline_names[0])
-        elif detector.purpose is DetectorPurpose.WAVEFRONT and WAVEFRONT_PIPELINE_KEY in pipelines:
-            pipeline_names[1 if additional else 0 :] = [pipelines[WAVEFRONT_PIPELINE_KEY]]
-        for name in dict.fromkeys(pipeline_names):
+        for name in dict.fromkeys(_choose_pipeline_names(raw, detector.purpose, registry, pipelines)):
             raws_by_pipeline.setdefault((name, is_science), []).append(raw)
     plans = []
     for (name, is_science), raws in raws_by_pipeline.items():

@@ -22,6 +22,7 @@ from rapid.definitions.patterns import PatternError, VisitMode, choose_phase, is
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import choose_pipeline, load_pipeline
 from rapid.errors import RapidError
+from rapid.head.batch_plans import find_main_override
 from rapid.head.decide import (
     SHED_ROW_FRACTION,
     CadenceEstimator,
@@ -180,8 +181,8 @@ class ProcessingChooser:
         """Return the pipeline of an exposure's science detectors; None if there is none for such images."""
         science = info.model_copy(update={"is_guider": False})
         try:
-            if info.image_type in state.pipelines:
-                return load_pipeline(state.pipelines[info.image_type], self._registry)
+            if name := find_main_override(state.pipelines, info.image_type):
+                return load_pipeline(name, self._registry)
             return choose_pipeline(science, dict(header), self._registry, purpose=DetectorPurpose.SCIENCE)
         except RapidError:
             return None

@@ -26,6 +26,7 @@ from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.times import as_utc
+from rapid.definitions.pipeline.models import is_wavefront_pipeline
 from rapid.errors import PayloadError
 from rapid.outside.butler.lazy_import import close_butler
 from rapid.outside.butler.repository import convert_transient_errors
@@ -51,7 +52,7 @@ def list_corners(camera: Camera) -> dict[int, list[int]]:
 def find_ended_corners(summary: ExposureSummary) -> list[int]:
     """Return the corners for which a wavefront pipeline has done all it can, with or without a result."""
     # RubinTV's admin page selects pipelines by names such as aos_tie.
-    is_wavefront = summary.pipeline.startswith(("wavefront", "aos_")) or REPORT_PRODUCT in summary.products
+    is_wavefront = is_wavefront_pipeline(summary.pipeline) or REPORT_PRODUCT in summary.products
     if not is_wavefront or summary.is_in_progress:
         return []
     # A postponed job is run when MTAOS asks for it. A raw that is late for the first summary usually still arrives.

@@ -19,7 +19,7 @@ from rapid.board.dispatch.models import WorkerMode
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.patterns import VisitMode, parse_pattern
-from rapid.definitions.pipeline.models import PipelineRegistry
+from rapid.definitions.pipeline.models import PipelineRegistry, is_wavefront_pipeline
 from rapid.errors import ConfigurationError
 
 PREFIX = "RUBINTV_CONTROL_"
@@ -47,8 +47,13 @@ RubinTV shows several numbered sets of science (SFM) and of wavefront (AOS) work
 RESET_GATHERS = frozenset({f"{PREFIX}RESET_SFM_STEP1B_SET_0", f"{PREFIX}RESET_AOS_STEP1B_SET_0"})
 """Keys that restart the combining step in Rubin's earlier software. Here that step keeps no state to reset."""
 
-PIPELINE_BY_RUBINTV_NAME: Mapping[str, str] = MappingProxyType({"DANISH": "wavefront"})
-"""The names of our wavefront pipelines, by their names in RubinTV. Danish is a wavefront-fitting library."""
+CORNERS_MENU, PAIRS_MENU = "AOS_", "AOS_FAM_"
+"""Prefixes of the entries of the two wavefront menus: for the corner sensors, and for pairs of the whole camera."""
+
+DEFAULT_PIPELINE_BY_ENTRY: Mapping[str, str] = MappingProxyType(
+    {"AOS_DANISH": "wavefront", "AOS_FAM_DANISH": "wavefront_fam"}
+)
+"""The pipelines that these entries select unless the site has others for them. Danish is a wavefront-fitting library."""
 
 
 @dataclass(frozen=True)
@@ -118,60 +123,53 @@ def _format_witness_detector(state: ControlState, camera: Camera, _registry: Pip
     return str(camera.witness_detector if state.witness_detector is None else state.witness_detector)
 
 
-def _make_pipeline_parser(field: str, *prefixes: str) -> Callable[[str, Camera, PipelineRegistry], str]:
+def _map_entries(registry: PipelineRegistry) -> dict[str, str]:
+    """Return the pipeline that each menu entry selects. A pipeline's first entry is the one that is read back.
+
+    The entries that pipelines declare come first, then the names of pipelines, then the defaults.
+    """
+    declared = [(entry, pipeline.name) for pipeline in registry.pipelines for entry in pipeline.rubintv_entries]
+    named = [(name.upper(), name) for name in registry.names if name.upper().startswith(CORNERS_MENU)]
+    pipeline_by_entry: dict[str, str] = {}
+    for entry, name in (*declared, *named, *DEFAULT_PIPELINE_BY_ENTRY.items()):
+        pipeline_by_entry.setdefault(entry, name)
+    return pipeline_by_entry
+
+
+def _make_pipeline_parser(field: str, menu: str) -> Callable[[str, Camera, PipelineRegistry], str]:
     def read(text: str, _camera: Camera, registry: PipelineRegistry) -> str:
-        bare_name = text.strip().upper()
-        for prefix in prefixes:
-            bare_name = bare_name.removeprefix(prefix.upper())
-        names = [
-            *(f"{prefix}{bare_name}".lower() for prefix in prefixes),
-            bare_name.lower(),
-            PIPELINE_BY_RUBINTV_NAME.get(bare_name, ""),
-        ]
-        for name in names:
-            pipeline = registry.get(name)
-            if pipeline is not None and pipeline.builds is None:
-                return name
+        bare_name = text.strip().upper().removeprefix(menu)
+        entry = f"{menu}{bare_name}"
+        name = _map_entries(registry).get(entry, bare_name.lower())
+        pipeline = registry.get(name)
+        if pipeline is not None and pipeline.builds is None:
+            return name
         available = ", ".join(sorted(pipeline.name for pipeline in registry.pipelines if pipeline.builds is None))
-        raise ConfigurationError(field, f"no pipeline {names[0][:64]} here (known: {available})")
+        raise ConfigurationError(field, f"no pipeline {entry.lower()[:64]} here (known: {available})")
 
     return read
 
 
-def _format_pipeline(name: str | None, prefix: str) -> str:
-    if not name:
+def _format_pipeline(name: str | None, menu: str, registry: PipelineRegistry) -> str:
+    if name is None:
         return ""
-    bare_name = next(
-        (text for text, local_name in PIPELINE_BY_RUBINTV_NAME.items() if local_name == name), name.upper()
-    )
-    return f"{prefix}{bare_name.removeprefix(prefix)}"
-
-
-def _find_default_pipeline(
-    registry: PipelineRegistry, camera: Camera, image_type: ImageType, purpose: DetectorPurpose
-) -> str | None:
-    """Return the pipeline that the registry's rules choose for a kind of image, ignoring rules on headers."""
-    for rule in registry.rules:
-        matches_type = image_type in rule.image_types if rule.image_types else True
-        matches_purpose = purpose in rule.purposes if rule.purposes else purpose is DetectorPurpose.SCIENCE
-        if (
-            matches_type
-            and matches_purpose
-            and not (rule.guider or rule.beside or rule.header)
-            and rule.is_for_camera(camera.name)
-        ):
-            return rule.pipeline
-    return None
+    for entry, selected in _map_entries(registry).items():
+        entry_menu = PAIRS_MENU if entry.startswith(PAIRS_MENU) else CORNERS_MENU
+        if (entry_menu, selected) == (menu, name):
+            return entry
+    return f"{menu}{name.upper()}"
 
 
 def _format_wavefront_pipeline(state: ControlState, camera: Camera, registry: PipelineRegistry) -> str:
-    default = _find_default_pipeline(registry, camera, ImageType.SCIENCE, DetectorPurpose.WAVEFRONT)
-    return _format_pipeline(state.wavefront_pipeline or default, "AOS_")
+    by_rules = registry.find_wavefront_pipeline(camera.name, ImageType.SCIENCE, DetectorPurpose.WAVEFRONT)
+    return _format_pipeline(state.wavefront_pipeline or by_rules, CORNERS_MENU, registry)
 
 
 def _format_pair_pipeline(state: ControlState, camera: Camera, registry: PipelineRegistry) -> str:
-    default = _find_default_pipeline(registry, camera, ImageType.CWFS, DetectorPurpose.SCIENCE)
-    return _format_pipeline(state.pipelines.get(ImageType.CWFS) or default, "AOS_FAM_")
+    name = state.pipelines.get(ImageType.CWFS)
+    if name is None or not is_wavefront_pipeline(name):
+        name = registry.find_wavefront_pipeline(camera.name, ImageType.CWFS, DetectorPurpose.SCIENCE) or name
+    return _format_pipeline(name, PAIRS_MENU, registry)
 
 
 def _make_prefixer(prefix: str) -> Callable[[str], str]:
@@ -182,15 +180,15 @@ CONTROLS: Mapping[str, RubinTVControl] = MappingProxyType(
     {
         f"{PREFIX}AOS_PIPELINE": RubinTVControl(
             "wavefront_pipeline",
-            _make_pipeline_parser("wavefront_pipeline", "aos_"),
+            _make_pipeline_parser("wavefront_pipeline", CORNERS_MENU),
             _format_wavefront_pipeline,
-            _make_prefixer("AOS_"),
+            _make_prefixer(CORNERS_MENU),
         ),
         f"{PREFIX}AOS_FAM_PIPELINE": RubinTVControl(
             "pipelines.cwfs",
-            _make_pipeline_parser("pipelines.cwfs", "aos_fam_"),
+            _make_pipeline_parser("pipelines.cwfs", PAIRS_MENU),
             _format_pair_pipeline,
-            _make_prefixer("AOS_FAM_"),
+            _make_prefixer(PAIRS_MENU),
         ),
         f"{PREFIX}CHIP_SELECTION": RubinTVControl(
             "pattern",

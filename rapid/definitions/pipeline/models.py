@@ -32,6 +32,8 @@ CALIB_BUILD_PREFIX = "build_"
 AFTERBURNER_SUFFIX = "_after"
 """Suffix of the names of afterburners: ``quicklook_after`` adds to the results of ``quicklook``."""
 
+WAVEFRONT_PREFIXES = ("wavefront", "aos_")
+"""Prefixes of the names of pipelines that estimate wavefronts for the active optics system (AOS)."""
 
 PIPELINE_CONFIG_KEY, LAST_PAYLOAD_KEY = "pipeline", "last"
 """Special keys in a request's configuration: ``{pipeline: {last: NAME}}`` ends the pipeline after the payload NAME."""
@@ -72,9 +74,20 @@ class Pipeline(FrozenModel):
         default="every",
         description="Whether the afterburner follows every run, including campaigns and requests, or only live processing.",
     )
+    rubintv_entries: tuple[Annotated[str, Field(pattern=r"^AOS_[A-Z0-9_]+$")], ...] = Field(
+        default=(),
+        exclude=True,
+        description="Entries of RubinTV's wavefront menus that select it, such as AOS_TIE or, for pairs, AOS_FAM_TIE.",
+    )
     source: str = Field(
         default="", exclude=True, repr=False, description="The file that it was read from; set by the loader."
     )
+
+    @model_validator(mode="after")
+    def _check_rubintv_entries(self) -> "Pipeline":
+        if self.rubintv_entries and not is_wavefront_pipeline(self.name):
+            raise ValueError(f"rubintv_entries: the pipeline's name must begin with {' or '.join(WAVEFRONT_PREFIXES)}")
+        return self
 
     @model_validator(mode="after")
     def _check_afterburner(self) -> "Pipeline":
@@ -315,6 +328,17 @@ def is_calib_build_pipeline(pipeline: str) -> bool:
     return pipeline.startswith(CALIB_BUILD_PREFIX)
 
 
+def is_wavefront_pipeline(pipeline: str) -> bool:
+    """Return whether a pipeline estimates wavefronts for the active optics.
+
+    Examples
+    --------
+    >>> is_wavefront_pipeline("wavefront_fam"), is_wavefront_pipeline("aos_tie"), is_wavefront_pipeline("donut")
+    (True, True, False)
+    """
+    return pipeline.startswith(WAVEFRONT_PREFIXES)
+
+
 class PipelineRegistry(FrozenModel):
     """All pipelines, and the rules that choose between them (first match wins)."""
 
@@ -332,7 +356,18 @@ class PipelineRegistry(FrozenModel):
         """Names of the pipelines that are never an image's main pipeline: additional ones and afterburners."""
         main_pipeline_names = {rule.pipeline for rule in self.rules if not rule.beside}
         afterburner_names = {pipeline.name + AFTERBURNER_SUFFIX for pipeline in self.pipelines if pipeline.afterburner}
-        return (frozenset(rule.pipeline for rule in self.rules) - main_pipeline_names) | afterburner_names
+        # An operator can choose a wavefront pipeline that no rule names.
+        names = frozenset(rule.pipeline for rule in self.rules).union(filter(is_wavefront_pipeline, self.names))
+        return (names - main_pipeline_names) | afterburner_names
+
+    def find_wavefront_pipeline(self, camera: str, image_type: ImageType, purpose: DetectorPurpose) -> str | None:
+        """Return the wavefront pipeline that the rules have for a kind of image, whatever its header; or None."""
+        for rule in self.rules:
+            is_for_type = not rule.image_types or image_type in rule.image_types
+            is_for_purpose = not rule.purposes or purpose in rule.purposes
+            if is_wavefront_pipeline(rule.pipeline) and is_for_type and is_for_purpose and rule.is_for_camera(camera):
+                return rule.pipeline
+        return None
 
     def for_camera(self, camera: str) -> tuple[Pipeline, ...]:
         """Return the pipelines that rules can choose for images of a camera, in the rules' order."""

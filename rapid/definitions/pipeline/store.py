@@ -129,7 +129,18 @@ def load_pipeline_registry(folders: Iterable[Path]) -> PipelineRegistry:
             raise ConfigurationError(
                 f"{rule.source}.pipeline", f"{rule.pipeline} is not defined (known: {known_names})"
             )
+    _check_rubintv_entries(pipelines.values())
     return PipelineRegistry(pipelines=tuple(pipelines.values()), rules=tuple(rules))
+
+
+def _check_rubintv_entries(pipelines: Iterable[Pipeline]) -> None:
+    """Raise `ConfigurationError` if an entry of RubinTV's menus would select two pipelines."""
+    name_by_entry: dict[str, str] = {}
+    for pipeline in pipelines:
+        for entry in pipeline.rubintv_entries:
+            if name_by_entry.setdefault(entry, pipeline.name) != pipeline.name:
+                field = f"{pipeline.source}.rubintv_entries"
+                raise ConfigurationError(field, f"{entry} already selects {name_by_entry[entry]}")
 
 
 @lru_cache(maxsize=8)

@@ -7,7 +7,7 @@ import pytest
 
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
-from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.definitions.pipeline.store import PACKAGED, default_pipeline_registry, load_pipeline_registry
 from rapid.head.batch_plans import WAVEFRONT_PIPELINE_KEY, expected_detectors, plan_batches
 from rapid.head.calibs.decide import CalibSequence, choose_builds, find_grouped_sequences
 from rapid.outside.arrival.models import RawHeader
@@ -281,3 +281,42 @@ def test_the_operator_chooses_the_pipeline_of_wavefront_sensors():
         pipelines={WAVEFRONT_PIPELINE_KEY: "assemble"},
     )
     assert [batch.pipeline for batch in science] == ["quicklook"]
+
+
+SITE_PIPELINES = """
+pipelines:
+  - {name: aos_tie, version: "1", description: d, steps: [{payload: assemble}]}
+  - {name: aos_fam_tie, version: "1", description: d, steps: [{payload: assemble}]}
+rules:
+  - {pipeline: wavefront, beside: true, purposes: [WAVEFRONT], image_types: [science]}
+  - {pipeline: wavefront_fam, beside: true, purposes: [SCIENCE], image_types: [cwfs]}
+  - {pipeline: assemble, beside: true, image_types: [science]}
+"""
+BOTH_MENUS = {WAVEFRONT_PIPELINE_KEY: "aos_tie", "cwfs": "aos_fam_tie"}
+
+
+@pytest.mark.parametrize(
+    ("overrides", "has_wavefront_rules", "detector", "image_type", "pipelines"),
+    [
+        (BOTH_MENUS, True, 191, "science", {"donut", "assemble", "aos_tie"}),
+        (BOTH_MENUS, True, 191, "bias", {"bias"}),
+        (BOTH_MENUS, True, 191, "cwfs", {"donut"}),
+        (BOTH_MENUS, True, 94, "cwfs", {"donut", "aos_fam_tie"}),
+        (BOTH_MENUS, True, 94, "science", {"quicklook", "assemble"}),
+        ({"cwfs": "quicklook"}, True, 94, "cwfs", {"quicklook", "wavefront_fam"}),
+        (BOTH_MENUS, False, 191, "acq", {"donut", "aos_tie"}),
+        (BOTH_MENUS, False, 191, "flat", {"flat"}),
+        (BOTH_MENUS, False, 94, "cwfs", {"donut", "aos_fam_tie"}),
+    ],
+)
+def test_a_chosen_wavefront_pipeline_replaces_only_the_wavefront_pipeline(
+    tmp_path, overrides, has_wavefront_rules, detector, image_type, pipelines
+):
+    (tmp_path / "site.yaml").write_text(SITE_PIPELINES)
+    registry = load_pipeline_registry([tmp_path, PACKAGED])
+    rules = [rule for rule in registry.rules if has_wavefront_rules or not rule.pipeline.startswith("wavefront")]
+    registry = registry.model_copy(update={"rules": rules})
+    header = make_header(detector, image_type=ImageType(image_type))
+    batches = plan_batches([header], camera=LSSTCAM, registry=registry, expected=frozenset({94}), pipelines=overrides)
+    assert {batch.pipeline for batch in batches} == pipelines
+    assert {"aos_tie", "aos_fam_tie"} <= registry.beside, "neither stands for its exposure"

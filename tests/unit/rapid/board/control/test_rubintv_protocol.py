@@ -8,7 +8,7 @@ from rapid.board.control.models import ControlState
 from rapid.board.control.rubintv_protocol import CONTROLS, MAX_READBACK_LENGTH, PREFIX, format_rejection
 from rapid.board.control.rules import as_patch, patch_state, validate_state
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.pipeline.models import Pipeline
+from rapid.definitions.pipeline.models import Pipeline, Rule
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
 
@@ -67,6 +67,41 @@ def test_a_site_that_adds_a_wavefront_pipeline_can_choose_it_from_the_page():
     assert control.format(apply_command("AOS_PIPELINE", "TIE", registry), CAMERA, registry) == "AOS_TIE"
     with pytest.raises(ConfigurationError, match="known: "):
         apply_command("AOS_PIPELINE", "TIE")
+
+
+def make_summit_registry(**entries: list[str]):
+    """Return a registry whose rules run both wavefront pipelines, with further pipelines that have menu entries."""
+    template = REGISTRY.get("wavefront").model_dump()
+    added = [Pipeline(**template | {"name": name, "rubintv_entries": listed}) for name, listed in entries.items()]
+    rules = (
+        Rule(pipeline="wavefront", beside=True, purposes={"WAVEFRONT"}, image_types={"science"}),
+        Rule(pipeline="wavefront_fam", beside=True, purposes={"SCIENCE"}, image_types={"cwfs"}),
+    )
+    return REGISTRY.model_copy(update={"pipelines": (*added, *REGISTRY.pipelines), "rules": (*rules, *REGISTRY.rules)})
+
+
+def read_menus(state: ControlState, registry) -> list[str]:
+    return [CONTROLS[f"{PREFIX}{menu}_PIPELINE"].format(state, CAMERA, registry) for menu in ("AOS", "AOS_FAM")]
+
+
+def test_the_menus_read_back_the_wavefront_pipelines_that_run():
+    registry, danish = make_summit_registry(), ["AOS_DANISH", "AOS_FAM_DANISH"]
+    assert read_menus(ControlState(), registry) == danish
+    assert read_menus(ControlState(pipelines={"cwfs": "quicklook"}), registry) == danish
+    assert apply_command("AOS_FAM_PIPELINE", "DANISH", registry).pipelines == {"cwfs": "wavefront_fam"}
+    assert read_menus(ControlState(), registry.model_copy(update={"rules": registry.rules[-1:]})) == ["", ""]
+
+
+def test_a_site_maps_further_entries_of_either_menu():
+    registry = make_summit_registry(aos_binned=["AOS_WCS_DANISH_BIN_2", "AOS_REFIT_WCS"], aos_full=["AOS_FAM_DANISH"])
+    corners = apply_command("AOS_PIPELINE", "REFIT_WCS", registry)
+    assert corners.wavefront_pipeline == "aos_binned"
+    assert read_menus(corners, registry) == ["AOS_WCS_DANISH_BIN_2", "AOS_FAM_WAVEFRONT_FAM"]
+    assert read_menus(apply_command("AOS_FAM_PIPELINE", "DANISH", registry), registry)[1] == "AOS_FAM_DANISH"
+    with pytest.raises(ConfigurationError, match="aos_fam_refit_wcs"):
+        apply_command("AOS_FAM_PIPELINE", "REFIT_WCS", registry)
+    with pytest.raises(ValueError, match="must begin with wavefront or aos_"):
+        make_summit_registry(binned=["AOS_TIE"])
 
 
 @pytest.mark.parametrize(("text", "detector"), [("94", 94), ("R22_S11", 94), ("r22_s11", 94), ("0", 0)])

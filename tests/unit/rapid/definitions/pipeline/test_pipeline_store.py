@@ -207,3 +207,10 @@ def test_a_pipeline_can_end_with_one_of_its_payloads():
     assert [step.payload for step in shorter.steps] == ["isr", "quality"]
     assert shorter.steps[0].config["flat"] is False
     assert pipeline.with_config({"pipeline": {"last": "difference"}}).config_hash == pipeline.config_hash
+
+
+def test_an_entry_of_rubintv_cannot_select_two_pipelines(tmp_path):
+    fields = 'version: "1", description: d, steps: [{payload: assemble}], rubintv_entries: [AOS_TIE]'
+    (tmp_path / "site.yaml").write_text(f"pipelines: [{{name: aos_a, {fields}}}, {{name: aos_b, {fields}}}]")
+    with pytest.raises(ConfigurationError, match=r"pipelines\.1\.rubintv_entries: AOS_TIE already selects aos_a"):
+        load_pipeline_registry([tmp_path, PACKAGED])
