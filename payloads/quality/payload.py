@@ -39,6 +39,7 @@ PSF_METRICS = (
     "psf_fwhm_direct_arcsec",
     "psf_fwhm_zenith_arcsec",
     "psf_sigma_px",
+    "psf_area_px2",
     "psf_hfr_px",
     "psf_hfr_arcsec",
     "psf_ixx_px2",
@@ -348,6 +349,7 @@ def _psf_metrics(quality: QualityResult, scale_arcsec: float) -> dict[str, Metri
     names = ("psf_fwhm_scatter_arcsec", "psf_e1_scatter", "psf_e2_scatter")
     metrics |= {name: float(value) for name, value in zip(names, scatters, strict=True)}
     metrics["psf_fwhm_direct_arcsec"] = quality.profile.fwhm_px * scale_arcsec if quality.profile else None
+    metrics["psf_area_px2"] = quality.profile.effective_area_px2 if quality.profile else None
     metrics["psf_e"] = math.hypot(float(medians[1]), float(medians[2]))
     return metrics
 

@@ -46,9 +46,27 @@ class StackedProfile:
         >>> round(StackedProfile(4.0, 3.5).enclosed_fraction(8.0), 4)
         0.9768
         """
-        beta = max(self.beta, MIN_WING_BETA)
-        alpha_squared = (0.5 * self.fwhm_px) ** 2 / math.expm1(math.log(2.0) / beta)
+        alpha_squared, beta = self._get_integrable_shape()
         return 1.0 - math.pow(1.0 + radius_px**2 / alpha_squared, 1.0 - beta)
+
+    @property
+    def effective_area_px2(self) -> float:
+        """The square of the profile's sum divided by the sum of its squares: the area whose noise limits a PSF flux.
+
+        Examples
+        --------
+        For a Gaussian, it is 2.266 times the square of the FWHM.
+
+        >>> round(StackedProfile(1.0, 1e6).effective_area_px2, 3)
+        2.266
+        """
+        alpha_squared, beta = self._get_integrable_shape()
+        return math.pi * alpha_squared * (2.0 * beta - 1.0) / (beta - 1.0) ** 2
+
+    def _get_integrable_shape(self) -> tuple[float, float]:
+        """Return the squared scale [px^2] and the index of the profile with which the wings are extrapolated."""
+        beta = max(self.beta, MIN_WING_BETA)
+        return (0.5 * self.fwhm_px) ** 2 / math.expm1(math.log(2.0) / beta), beta
 
 
 def _fit_moffat(radius_squared: NDArray[np.float64], values: NDArray[np.float64]) -> NDArray[np.float64] | None:

@@ -315,6 +315,7 @@ metrics:
   n_streaks: {title: Satellite streaks, description: "Number of streaks of satellites, aircraft and meteors."}
   extended_fraction: {title: Area fraction with diffuse light, decimals: 2, description: "Fraction of the detector that a cluster, galaxy, nebula, halo or local glow covers."}
   psf_sigma_px: {title: PSF sigma, decimals: 2, consdb: {detector: psf_sigma, visit: psf_sigma}, description: "Gaussian sigma of the PSF, from the second moments of the stars."}
+  psf_area_px2: {title: PSF area (profile), decimals: 1, consdb: {detector: psf_area, visit: psf_area}, description: "Effective area of the PSF, from the Moffat profile that fits the stars."}
   psf_ixx_px2: {title: Second moment Ixx, decimals: 2, consdb: {detector: psf_ixx, visit: psf_ixx}, description: "Second moment of the stars along x."}
   psf_iyy_px2: {title: Second moment Iyy, decimals: 2, consdb: {detector: psf_iyy, visit: psf_iyy}, description: "Second moment of the stars along y."}
   psf_ixy_px2: {title: Second moment Ixy, decimals: 2, around: 0, consdb: {detector: psf_ixy, visit: psf_ixy}, description: "Mixed second moment of the stars."}

@@ -54,7 +54,7 @@ TASK_STATISTICS_COLUMNS = {
 }
 """Metrics by column, for the summary statistics of the observatory's task ``calibrateImage``.
 
-Our quick look measures only the first two, and only with a reference catalogue.
+Our quick look measures the first two if it has a reference catalogue, and has an estimate of its own for ``psf_area``.
 """
 
 

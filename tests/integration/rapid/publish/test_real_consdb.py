@@ -23,7 +23,7 @@ pytestmark = pytest.mark.skipif(find_skip_reason() is not None, reason=str(find_
 DAY = 20261120
 METRICS = {
     "psf_sigma_px": 1.7, "psf_fwhm_zenith_arcsec": 0.81, "n_psf_stars": 120, "image_median_electron": 880.0,
-    "sky_level_e": 500.0, "sky_noise_e": 22.0, "zero_point_mag": 32.0,
+    "sky_level_e": 500.0, "sky_noise_e": 22.0, "zero_point_mag": 32.0, "psf_area_px2": 45.0,
 }  # fmt: skip
 MOUNT = {
     "mount_motion_image_degradation_arcsec": 0.05, "mount_azimuth_rms_arcsec": 0.03, "mount_elevation_rms_arcsec": 0.04,
@@ -66,6 +66,7 @@ def test_every_number_is_in_the_columns_of_its_camera_and_the_consistency_check_
     [visit] = [row for row in consdb.rows(camera, "visit1_quicklook") if row["seq_num"] == 1]
     for ending in endings:
         assert visit[f"psf_sigma{ending}"] == pytest.approx(1.7)
+        assert visit[f"psf_area{ending}"] == pytest.approx(45.0)
         assert visit[f"n_psf_star{ending}"] == 120
         assert visit[f"zero_point{ending}"] == pytest.approx(32.0 + 2.5 * math.log10(30.0))
     exposure = consdb.rows(camera, "exposure_quicklook")[0]
@@ -117,7 +118,8 @@ def test_the_statistics_of_calibrate_image_have_columns_and_the_quick_look_does_
         for table in ("visit1", "ccdvisit1")
     )
     assert set(TASK_STATISTICS_COLUMNS.values()) == FIELDS_BY_METRIC.keys()
-    for column in TASK_STATISTICS_COLUMNS:
+    assert detector["psf_area"] == METRICS["psf_area_px2"], "both measure it"
+    for column in TASK_STATISTICS_COLUMNS.keys() - {"psf_area"}:
         assert (detector.get(column), visit.get(f"{column}_median")) == (0.25, 0.25), (column, client.notes)
 
 

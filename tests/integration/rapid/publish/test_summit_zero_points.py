@@ -20,7 +20,7 @@ from tests.support.records import make_result, make_summary
 from tests.support.small_field import SmallField
 
 DETECTORS = (94, 0, 188)
-COLUMNS = ("zero_point", "stats_mag_lim", "eff_time", "astrom_offset_mean", "astrom_offset_std")
+COLUMNS = ("zero_point", "stats_mag_lim", "eff_time", "astrom_offset_mean", "astrom_offset_std", "psf_area")
 
 
 def read_summit_config(root: str) -> QualityConfig:

@@ -50,6 +50,26 @@ def test_the_direct_width_is_the_half_maximum_of_a_moffat_where_moments_are_wide
     assert frame.metrics["psf_fwhm_arcsec"] > 1.05 * frame.metrics["psf_fwhm_direct_arcsec"]
 
 
+def compute_effective_area(profile) -> float:
+    """Return the PSF's area as ``ComputeExposureSummaryStatsTask`` of lsst/pipe_tasks defines it."""
+    kernel = profile.drawImage(nx=121, ny=121, scale=1.0, method="no_pixel").array
+    return float(kernel.sum() ** 2 / (kernel**2).sum())
+
+
+@pytest.mark.parametrize(
+    ("profile", "tolerance"),
+    [
+        pytest.param(galsim.Gaussian(fwhm=4.0).shear(e1=0.2), 0.02, id="elliptical Gaussian"),
+        pytest.param(galsim.Moffat(beta=2.5, fwhm=4.0), 0.03, id="Moffat"),
+        pytest.param(galsim.Kolmogorov(fwhm=4.5), 0.1, id="Kolmogorov, whose far wings the fit underestimates"),
+    ],
+)
+def test_the_psf_area_includes_the_wings(profile, tolerance):
+    light, *_ = make_field(profile)
+    area_px2 = run_quality(make_sky(stars=light)).metrics["psf_area_px2"]
+    assert area_px2 == pytest.approx(compute_effective_area(profile), rel=tolerance)
+
+
 def test_each_star_has_its_position_flux_and_signal_to_noise():
     light, x, y, flux = make_field(galsim.Gaussian(fwhm=4.0))
     frame = run_quality(make_sky(stars=light))
