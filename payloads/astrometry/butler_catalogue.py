@@ -6,8 +6,10 @@ columns are those of ``convertReferenceCatalog.py`` in lsst/meas_algorithms (com
 
 import math
 import time
+from concurrent.futures import Future
 from datetime import UTC, datetime
 from functools import partial
+from importlib import import_module
 from typing import Any
 
 import numpy as np
@@ -16,6 +18,7 @@ from pydantic import Field
 
 from payloads.astrometry.catalogue import MAX_CACHED_TILES, CatalogueMetadata, CatalogueStars, select_stars
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.base.runtime.threads import start_in_thread
 from rapid.documents import FrozenModel
 from rapid.errors import StoreError
 
@@ -24,6 +27,12 @@ MJD_ORIGIN = datetime(1858, 11, 17, tzinfo=UTC)
 
 RETRY_AFTER_S = 60.0
 """Pause after a failure to read the repository [s], so that an outage does not delay every exposure."""
+
+READ_TIMEOUT_S = 20.0
+"""Time for which a CCD waits for its stars [s], wherever the Butler hangs: in its database, its bucket or a disk."""
+
+RETRY_TIMEOUT_S = 1.0
+"""Time for which a CCD waits for its stars during an outage [s]. A read that succeeds later still ends the outage."""
 
 
 class ButlerCatalogueConfig(FrozenModel):
@@ -45,6 +54,7 @@ class ButlerCatalogue:
         )
         self._butler: Any = None
         self._tables: LruCache[tuple[int, str], NDArray[np.float64]] = LruCache(MAX_CACHED_TILES)
+        self._last_read: Future[list[NDArray[np.float64]]] | None = None
         self._failure, self._retry_at_s = "", -math.inf
 
     def stars_around(self, ra_deg: float, dec_deg: float, radius_deg: float, band: str) -> CatalogueStars:
@@ -53,19 +63,31 @@ class ButlerCatalogue:
         Raises
         ------
         StoreError
-            Raised if the catalogue cannot be read.
+            Raised if the catalogue cannot be read, or not in time.
         """
-        if time.monotonic() < self._retry_at_s:
+        is_outage = self._is_outage()
+        is_busy = self._last_read is not None and not self._last_read.done()
+        if is_busy or (is_outage and time.monotonic() < self._retry_at_s):
             raise StoreError(self._failure)
+
+        timeout_s = RETRY_TIMEOUT_S if is_outage else READ_TIMEOUT_S
         try:
-            tables = self._read_around(ra_deg, dec_deg, radius_deg, band)
+            import_module("lsst.daf.butler")  # here, because its seconds say nothing about the repository
+            self._last_read = start_in_thread(self._read_around, ra_deg, dec_deg, radius_deg, band)
+            tables = self._last_read.result(timeout_s)
         except Exception as error:  # the Butler's errors have no common class
-            reason = str(error).partition("\n")[0][:200]
-            self._failure = f"catalogue {self.metadata.name} cannot be read: {reason}"
-            if not isinstance(error, LookupError):  # a missing column spoils only one band
-                self._retry_at_s = time.monotonic() + RETRY_AFTER_S
+            reason = "the repository does not respond" if isinstance(error, TimeoutError) else str(error)
+            first_line = reason.partition("\n")[0][:200]
+            self._failure = f"catalogue {self.metadata.name} cannot be read: {first_line}"
+            self._retry_at_s = time.monotonic() + RETRY_AFTER_S
             raise StoreError(self._failure) from error
         return select_stars(CatalogueStars(*np.hstack(tables)), ra_deg, dec_deg, radius_deg)
+
+    def _is_outage(self) -> bool:
+        """Return whether the last read has failed or still hangs. A missing column spoils only one band, and is no outage."""
+        if self._last_read is None:
+            return False
+        return not self._last_read.done() or not isinstance(self._last_read.exception(), LookupError | None)
 
     def _read_around(self, ra_deg: float, dec_deg: float, radius_deg: float, band: str) -> list[NDArray[np.float64]]:
         from lsst import sphgeom

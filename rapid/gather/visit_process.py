@@ -16,6 +16,7 @@ from rapid.errors import RapidError
 from rapid.gather.visit_pipeline import NOTE_METRIC
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore, open_products
+from rapid.stores.results.engine import limit_postgresql_waits
 from rapid.stores.results.models import ExposureSummary
 
 
@@ -82,4 +83,5 @@ def _put_products(results: VisitResults, summary: ExposureSummary, products: Pro
 
 
 if __name__ == "__main__":
+    limit_postgresql_waits()  # for the Butler's database
     serve_lines(handle_request, niceness=0)

@@ -10,7 +10,6 @@ counts their tables to decide whether enough of them have a wavefront.
 import contextlib
 import json
 from collections.abc import Collection, Iterable
-from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
 import structlog
@@ -22,6 +21,7 @@ from payloads.focus.observatory_frame import find_site_detector, physical_rotato
 from payloads.focus.optics import z4_um_per_mm
 from payloads.focus.pairs import FocusSide
 from payloads.lsst_pipeline.output_run import SET_POINT_DATASET_TYPE
+from rapid.base.runtime.threads import SerialThread
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.store import load_camera
@@ -88,7 +88,7 @@ class ActiveOptics(ResultsDestination):
         self._set_point: SetPoint | None = None
         self._notes: list[str] = []
         # The Butler is not thread-safe, and an outbox uses several threads.
-        self._butler_thread = ThreadPoolExecutor(1, thread_name_prefix="active-optics")
+        self._butler_thread = SerialThread("active-optics")
 
     @property
     def notes(self) -> list[str]:

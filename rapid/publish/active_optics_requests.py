@@ -14,6 +14,7 @@ from functools import partial
 import structlog
 
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.threads import in_thread
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.publishing.store import has_active_publisher
 from rapid.board.requests.models import RequestSpec, RequestState
@@ -22,7 +23,6 @@ from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import BadRequestError, RapidError
 from rapid.publish.active_optics import ActiveOptics, list_corners
-from rapid.publish.threads import in_thread
 
 log = structlog.get_logger()
 

@@ -6,12 +6,12 @@ Datasets with the same content are left unchanged, so sending a message is idemp
 import hashlib
 import json
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import structlog
 
+from rapid.base.runtime.threads import SerialThread
 from rapid.errors import NotFoundError
 from rapid.outside.butler.calibs import CalibDatasets
 from rapid.outside.butler.output import ResultDatasets, list_output_datasets
@@ -69,7 +69,7 @@ class ButlerDestination(ResultsDestination):
         self._calib_datasets: CalibDatasets | None = None
         self._repository: Repository | None = None
         # The Butler is not thread-safe, and an outbox uses several threads.
-        self._butler_thread = ThreadPoolExecutor(1, thread_name_prefix="butler")
+        self._butler_thread = SerialThread("butler")
         self._published_calibs: set[str] = set()
 
     @property

@@ -8,8 +8,8 @@ from datetime import UTC, date, datetime, timedelta
 
 import structlog
 
+from rapid.base.runtime.threads import in_thread
 from rapid.errors import RapidError
-from rapid.publish.threads import in_thread
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.retention.cleanup import Cleanup
 from rapid.stores.retention.clock import ConfirmedClock

@@ -18,12 +18,12 @@ import structlog
 
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.threads import in_thread
 from rapid.board.publishing.status import DestinationStatus, SentRow
 from rapid.errors import StoreError
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
-from rapid.publish.threads import in_thread
 from rapid.stores.results.changes import NO_NIGHT, DeliveryLedger, DueSummary
 from rapid.stores.results.models import CalibRecord, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -43,6 +43,9 @@ MAX_WAITING = 2000
 
 COUNT_INTERVAL_S = 30.0
 """Minimum time between two counts of all undelivered results [s]."""
+
+CLOSE_TIMEOUT_S = 2.0
+"""Time for which a stop waits for a destination to close its connections [s]."""
 
 
 class ResultsDestination:
@@ -85,6 +88,15 @@ class ResultsDestination:
 
     def close(self) -> None:
         """Close all connections."""
+
+
+async def close_destination(destination: ResultsDestination) -> None:
+    """Close a destination, or abandon it if it is stuck in a call."""
+    try:
+        async with asyncio.timeout(CLOSE_TIMEOUT_S):
+            await in_thread(destination.close)
+    except TimeoutError:
+        log.warning("a destination that does not respond is left open", destination=destination.name)
 
 
 @dataclass(frozen=True)
@@ -171,7 +183,7 @@ class Delivery:
         finally:
             with contextlib.suppress(StoreError):  # unrecorded results are sent again
                 await in_thread(self._record_outcomes)
-            await in_thread(self._destination.close)
+            await close_destination(self._destination)
 
     def put(self, summary: ExposureSummary) -> None:  # noqa: ARG002 - the summary is found through the ledger
         """Trigger a search, because there is a new summary."""

@@ -11,9 +11,9 @@ from pydantic import BaseModel, ValidationError
 
 from rapid.base.http.http_client import HttpClient
 from rapid.base.runtime.backoff import pause
+from rapid.base.runtime.threads import in_thread
 from rapid.errors import StoreError
 from rapid.publish.science_detectors import is_science_summary
-from rapid.publish.threads import in_thread
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 

@@ -8,10 +8,10 @@ import re
 from datetime import timedelta
 from pathlib import Path
 
+from rapid.base.runtime.threads import in_thread
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.publishing.store import get_marks
 from rapid.publish.delivery import DeliveryCheckpoint
-from rapid.publish.threads import in_thread
 from rapid.stores.results.store import ResultsStore
 
 RESEND_MARGIN = timedelta(minutes=1)

@@ -28,11 +28,11 @@ import structlog
 from rapid.base.runtime.backoff import backoff_delay, wait_for_event
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.tasks import cancel
+from rapid.base.runtime.threads import in_thread
 from rapid.board.publishing.status import DestinationStatus, UndeliveredMessage
 from rapid.errors import RapidError, Retry
 from rapid.publish.messages import Destination, OutboxMessage, checksum
 from rapid.publish.metrics import PublishMetrics
-from rapid.publish.threads import in_thread
 from rapid.redaction import hide_known_secrets
 
 log = structlog.get_logger()

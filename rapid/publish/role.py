@@ -17,6 +17,7 @@ import structlog
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import background_tasks, cancel, run_unless_set, wait_for_first
+from rapid.base.runtime.threads import in_thread
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.leadership import Leadership
 from rapid.board.dispatch.models import PROMPT, BatchKey, BatchState, Event, EventKind
@@ -33,7 +34,6 @@ from rapid.publish.outbox import Outbox
 from rapid.publish.rubintv.cluster_status import ClusterView, decide_streams, put_streams
 from rapid.publish.rubintv.decide import make_queued_exposure
 from rapid.publish.rubintv.publisher import RubinTVPublisher
-from rapid.publish.threads import in_thread
 from rapid.redaction import hide_known_secrets
 from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.results.models import ExposureSummary
@@ -62,6 +62,11 @@ MAX_PROBLEMS = 20
 
 _SUMMARY_CHANGE_EVENTS = frozenset({EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED})
 _RESULT_CHANGE_EVENTS = _SUMMARY_CHANGE_EVENTS | {EventKind.CALIB_CERTIFIED}
+
+
+def _concerns_sinks(event: Event) -> bool:
+    has_alert_changed = ALERT_EVENT_KEY in event.data and event.data.get("status") != "update"
+    return event.kind in _RESULT_CHANGE_EVENTS or has_alert_changed
 
 
 class Publisher:
@@ -194,6 +199,7 @@ class Publisher:
         if self._outbox is not None:
             self._outbox.wake()
         leader_tasks = [self._follow_events(), self._make_reports(), self._write_status(), self._recheck_bucket()]
+        leader_tasks.append(self._wake_sinks())
         senders = [sink for sink in self._sinks if isinstance(sink, AlertSender)]
         leader_tasks += [report_failing_receivers(self._job_queue, self._name, senders)] if senders else []
         return leader_tasks + [sink.catch_up() for sink in self._sinks]
@@ -208,6 +214,20 @@ class Publisher:
         await asyncio.Event().wait()
 
     # Events
+
+    async def _wake_sinks(self) -> None:
+        """Wake the sinks at each new result or alert. `_follow_events` cannot, because it may wait for RubinTV's bucket."""
+
+        def wake() -> None:
+            for sink in self._sinks:
+                sink.search_now()
+
+        outage = Outage("publish cannot follow the events for its destinations")
+        while True:
+            async with outage, self._job_queue.feed.follow(_concerns_sinks, on_gap=wake) as subscription:
+                while True:
+                    wake()
+                    await subscription.read()
 
     async def _follow_events(self) -> None:
         outage = Outage("publish cannot read Redis or the results store")
@@ -273,10 +293,6 @@ class Publisher:
         changes: dict[BatchKey, str] = {}
         for event in events:
             self._last_event_id = event.event_id
-            has_alert_changed = ALERT_EVENT_KEY in event.data and event.data.get("status") != "update"
-            if event.kind in _RESULT_CHANGE_EVENTS or has_alert_changed:
-                for sink in self._sinks:
-                    sink.search_now()
             if event.batch_id is None:
                 if event.kind is EventKind.PRODUCTS_ADDED:  # products of a whole night: its movie
                     self._mark_night_changed(event.data.get("day_obs"))

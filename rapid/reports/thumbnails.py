@@ -1,14 +1,13 @@
 """Make thumbnails of mosaics for a night's periods with problems and for the report's contact sheet."""
 
 import base64
-import contextlib
 
 import numpy as np
 
 from payloads.night.contact_sheet import list_pictured
 from payloads.night.digest import NightDigest
 from rapid.base.runtime.lazy_opencv import cv2
-from rapid.errors import NotFoundError, RapidError
+from rapid.errors import NotFoundError, RapidError, StoreError
 from rapid.stores.products.store import ProductsStore
 
 SIDE_PX = 160
@@ -47,10 +46,13 @@ def make_thumbnails(digest: NightDigest, products: ProductsStore) -> dict[int, s
     """Return the thumbnails of a contact sheet as ``data:`` URLs, by exposure id; missing images are left out."""
     thumbnails = {}
     for exposure in list_pictured(digest):
-        if exposure.picture is not None:
-            with contextlib.suppress(
-                RapidError
-            ):  # deleted, or its store is unavailable; the report is valid without it
-                jpeg = thumbnail(products, exposure.picture, side_px=2 * SIDE_PX)
-                thumbnails[exposure.exposure_id] = f"data:image/jpeg;base64,{base64.b64encode(jpeg).decode()}"
+        if exposure.picture is None:
+            continue
+        try:
+            jpeg = thumbnail(products, exposure.picture, side_px=2 * SIDE_PX)
+        except StoreError:
+            break  # every further picture would wait as long, and the report is valid without them
+        except RapidError:
+            continue  # it was deleted, or is damaged
+        thumbnails[exposure.exposure_id] = f"data:image/jpeg;base64,{base64.b64encode(jpeg).decode()}"
     return thumbnails

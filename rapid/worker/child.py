@@ -64,6 +64,7 @@ from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.products.naming import detector_key
 from rapid.stores.products.store import ProductsStore, open_products
+from rapid.stores.results.engine import limit_postgresql_waits
 from rapid.stores.results.headers import add_provenance
 from rapid.stores.results.models import CalibState, DetectorResult, DetectorState
 from rapid.stores.results.store import ResultsStore, open_results
@@ -156,6 +157,7 @@ class ChildWorker:
         if settings.templates is not None:
             # Payloads do not read our settings, so pass the folder of templates through the environment.
             os.environ["RAPID_TEMPLATES"] = str(settings.templates)
+        limit_postgresql_waits()  # for the Butlers that payloads open
         self.products: ProductsStore = open_products(settings.products_url)
         self.results: ResultsStore = open_results(settings.results_url)
         self._ledger = None if settings.is_temporary else FileLedger(self.results.engine, self.products)

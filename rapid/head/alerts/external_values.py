@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any
 
 from rapid.alerts.rules import AlertRule
+from rapid.base.runtime.threads import in_thread
 from rapid.definitions.pipeline.models import is_met
 from rapid.definitions.telemetry import SeriesStatistic, describe_mixed_sensors
 from rapid.errors import ConfigurationError, RapidError
@@ -84,9 +85,9 @@ class ExternalValueReader:
             if time.monotonic() >= next_sensor_check_s:
                 next_sensor_check_s = time.monotonic() + SENSOR_CHECK_INTERVAL_S
                 with contextlib.suppress(RapidError):  # an outage is reported by the next query
-                    self._mixed_sensors_by_rule[rule.name] = await asyncio.to_thread(self._list_sensors, series)
+                    self._mixed_sensors_by_rule[rule.name] = await in_thread(self._list_sensors, series)
             try:
-                value = await asyncio.to_thread(self._query, series)
+                value = await in_thread(self._query, series)
             except RapidError as error:
                 self._errors_by_rule[rule.name] = error.message
             else:
@@ -129,7 +130,7 @@ class ExternalValueReader:
             (rule, kafka_field) for rule, kafka_field in self._kafka_rules if kafka_field.topic == record.topic
         ]
         try:
-            message = await asyncio.to_thread(decoder.decode, record.value or b"")
+            message = await in_thread(decoder.decode, record.value or b"")
         except RapidError as error:
             self._errors_by_rule |= {rule.name: error.message for rule, _ in topic_rules}
             raise

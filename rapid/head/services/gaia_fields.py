@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 import structlog
 
 from payloads.measured import as_finite_float
+from rapid.base.runtime.threads import in_thread
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.errors import StoreError
@@ -71,7 +72,7 @@ class GaiaPrefetcher(LeaderService):
             return
         for dec_zone, tile in await asyncio.to_thread(self._cache.missing_tiles, ra_deg, dec_deg, self._radius_deg):
             try:
-                n_stars = await asyncio.to_thread(self._cache.fetch, dec_zone, tile, today=datetime.now(UTC).date())
+                n_stars = await in_thread(self._cache.fetch, dec_zone, tile, today=datetime.now(UTC).date())
             except StoreError as error:
                 log.warning("Gaia stars cannot be fetched", error=error.message, pause_s=RETRY_DELAY_S)
                 self._paused_until_s = time.monotonic() + RETRY_DELAY_S

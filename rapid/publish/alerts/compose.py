@@ -15,6 +15,7 @@ import structlog
 from payloads.measured import as_finite_float
 from payloads.night.exposures import measured_transparency
 from rapid.alerts.messages import Message, Status
+from rapid.base.runtime.threads import start_in_thread
 from rapid.base.text.plain_text import one_line
 from rapid.definitions.exposure.names import has_real_seq_num, short_name_exposure
 from rapid.definitions.exposure.times import as_utc
@@ -35,6 +36,9 @@ log = structlog.get_logger()
 MAX_MOSAIC_WAIT, MOSAIC_POLL_S = timedelta(seconds=3), 0.2
 MAX_TITLE_LENGTH = 50
 """Maximum length of the problem's title in a subject line. A phone shows about 75 characters of the whole line."""
+
+PICTURE_TIMEOUT_S = 10.0
+"""Time for which an alert waits for its picture [s]. The alert may be about the very store that holds it."""
 
 MAX_IMAGE_SIDE_PX = 1024
 """Maximum side length of an attached image, which keeps it at a few hundred kilobytes."""
@@ -128,23 +132,27 @@ class AlertMessageComposer:
         return summary
 
     def _read_picture(self, key: str, summary: ExposureSummary | None) -> bytes | None:
+        """Return an alert's picture; None if there is none, or if it cannot be read in time."""
+        try:
+            return start_in_thread(self._draw_picture, key, summary).result(PICTURE_TIMEOUT_S)
+        except (RapidError, OSError) as error:  # the message matters more than its picture
+            log.warning("alert is sent without its picture", key=key, error=str(error) or "timeout")
+            return None
+
+    def _draw_picture(self, key: str, summary: ExposureSummary | None) -> bytes | None:
         """Return the mosaic, and beside it some stars at full resolution, whose shape the mosaic cannot show."""
         from PIL import Image, ImageOps  # deferred, because only channels that attach an image need it
 
         if not (key and summary and self._results and self._open_products):
             return None
-        try:
-            products, side = self._open_products(), MAX_IMAGE_SIDE_PX // 2
-            picture: Image.Image = Image.open(io.BytesIO(products.get(key)))
-            keys = (result.products.get("cutouts") for result in self._results.results_of(summary))
-            if cutouts_key := next(filter(None, keys), None):
-                stars = Image.open(io.BytesIO(products.get(cutouts_key))).resize((side, side), Image.Resampling.NEAREST)
-                picture = ImageOps.pad(ImageOps.pad(picture, (side, side)), (2 * side, side), centering=(0, 0))
-                picture.paste(stars, (side, 0))
-            return encode_picture(picture)
-        except (RapidError, OSError) as error:  # the message matters more than its picture
-            log.warning("alert is sent without its picture", key=key, error=str(error))
-            return None
+        products, side = self._open_products(), MAX_IMAGE_SIDE_PX // 2
+        picture: Image.Image = Image.open(io.BytesIO(products.get(key)))
+        keys = (result.products.get("cutouts") for result in self._results.results_of(summary))
+        if cutouts_key := next(filter(None, keys), None):
+            stars = Image.open(io.BytesIO(products.get(cutouts_key))).resize((side, side), Image.Resampling.NEAREST)
+            picture = ImageOps.pad(ImageOps.pad(picture, (side, side)), (2 * side, side), centering=(0, 0))
+            picture.paste(stars, (side, 0))
+        return encode_picture(picture)
 
 
 def encode_picture(picture: "Image.Image") -> bytes:

@@ -12,6 +12,7 @@ from pathlib import Path
 
 from rapid.alerts.messages import ReportMessage
 from rapid.alerts.receivers import Receiver
+from rapid.base.runtime.threads import in_thread
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import StoreError
@@ -27,7 +28,6 @@ from rapid.publish.alerts.stored_messages import (
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
-from rapid.publish.threads import in_thread
 from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.store import ProductsStore

@@ -16,6 +16,7 @@ import structlog
 
 from rapid.alerts.messages import Message
 from rapid.alerts.receivers import Receiver
+from rapid.base.runtime.threads import in_thread
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.unavailable_stores import REPORT_TTL_S, report_unavailable_stores
 from rapid.board.publishing.status import DestinationStatus
@@ -34,7 +35,6 @@ from rapid.publish.alerts.stored_messages import (
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
-from rapid.publish.threads import in_thread
 from rapid.stores.alerts.models import Alert, Severity
 from rapid.stores.alerts.store import AlertStore
 

@@ -32,6 +32,9 @@ else:
 NOT_FOUND_CODES = {"404", "NoSuchKey", "NotFound"}
 ACCESS_DENIED_CODES = {"403", "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch"}
 
+READ_TIMEOUT_S = 15.0
+"""Time without receiving a byte after which a request is repeated, which may reach another gateway [s]."""
+
 CREDENTIALS_IN_URL_MESSAGE = "credentials belong in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, not in a URL"
 
 
@@ -151,7 +154,7 @@ def _client(endpoint_url: str | None, region: str | None, profile: str | None, _
         region_name=session.region_name or "us-east-1",
         config=config.Config(
             connect_timeout=5,
-            read_timeout=15,  # seconds without receiving a byte; a retry may reach another gateway
+            read_timeout=READ_TIMEOUT_S,
             retries={"mode": "standard", "total_max_attempts": 3},
             max_pool_connections=32,
             # Ceph and older servers refuse the checksum trailers that newer boto3 sends by default.

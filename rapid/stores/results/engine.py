@@ -7,6 +7,7 @@ import sqlite3
 import threading
 import time
 from collections.abc import Callable
+from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
@@ -88,12 +89,14 @@ def limit_postgresql_waits(engine: sa.Engine | type[sa.Engine] = sa.Engine) -> N
 
 def _connect_with_timeouts(dialect: Any, _record: Any, arguments: Any, parameters: dict[str, Any]) -> Any:
     """Open a PostgreSQL connection with timeouts; None lets SQLAlchemy connect in its usual way."""
-    if dialect.driver == "psycopg2":  # used by a site's Butler; it gets only the network timeouts
-        return dialect.connect(*arguments, **(LIBPQ_TIMEOUTS | parameters))
-    if dialect.driver != "psycopg":
+    if dialect.driver not in {"psycopg", "psycopg2"}:
         return None
-    from rapid.stores.results.silent_server import WatchdogConnection  # only PostgreSQL needs the driver
+    if find_spec("psycopg") is None:  # the watchdog needs it for its probes
+        return dialect.connect(*arguments, **(LIBPQ_TIMEOUTS | parameters))
+    from rapid.stores.results.silent_server import WatchdogConnection, open_psycopg2  # only PostgreSQL needs the driver
 
+    if dialect.driver == "psycopg2":
+        return open_psycopg2(dialect.loaded_dbapi, *arguments, **parameters)
     # Behind PgBouncer the next transaction may use another connection, which lacks our prepared statements.
     return WatchdogConnection.open(*arguments, **({"prepare_threshold": None} | parameters))
 

@@ -11,7 +11,9 @@ import os
 import socket
 import threading
 import time
-from collections.abc import Generator
+from collections.abc import Callable, Generator
+from functools import cache
+from operator import attrgetter
 from typing import Any, Self
 
 import psycopg
@@ -50,6 +52,42 @@ class WatchdogConnection(psycopg.Connection[Any]):
             return super().wait(gen, *arguments, **options)
 
 
+def open_psycopg2(driver: Any, *arguments: Any, **parameters: Any) -> Any:
+    """Connect with the module ``psycopg2``, which a site's Butler may use, under the same watchdog."""
+    connection_class, cursor_class = _make_psycopg2_classes(driver)
+    factories = {"connection_factory": connection_class, "cursor_factory": cursor_class}
+    connection = driver.connect(*arguments, **(LIBPQ_TIMEOUTS | parameters | factories))
+    try:
+        address = make_conninfo(**connection.info.dsn_parameters, password=connection.info.password or None)
+        connection.server = address, _query_start_time(connection)
+    except BaseException:
+        connection.close()
+        raise
+    return connection
+
+
+@cache
+def _make_psycopg2_classes(driver: Any) -> tuple[type, type]:
+    """Return subclasses of the driver's connection and cursor. It has no single method that waits, so each is wrapped."""
+
+    def subclass(base: type, names: str, get_connection: Callable[[Any], Any]) -> type:
+        def watch(method: Callable[..., Any]) -> Callable[..., Any]:
+            def call(self: Any, *arguments: Any, **options: Any) -> Any:
+                with _watchdog.waiting(get_connection(self)):
+                    return method(self, *arguments, **options)
+
+            return call
+
+        return type(
+            base.__name__, (base,), {"server": None} | {name: watch(getattr(base, name)) for name in names.split()}
+        )
+
+    return (
+        subclass(driver.extensions.connection, "commit rollback", lambda connection: connection),
+        subclass(driver.extensions.cursor, "execute executemany fetchone fetchmany fetchall", attrgetter("connection")),
+    )
+
+
 class _Watchdog:
     """The waiting connections of this process, and the thread that checks their servers."""
 
@@ -83,7 +121,7 @@ class _Watchdog:
                 }
             for server in servers:
                 if not _is_responding(*server):
-                    log.error("the results store is not responding, so its connections are closed")
+                    log.error("a PostgreSQL server is not responding, so its connections are closed")
                     with self._lock:
                         for connection in self._waiting_since:
                             if connection.server == server:
@@ -104,7 +142,9 @@ def _query_start_time(connection: psycopg.Connection[Any]) -> object:
     timeout.daemon = True
     timeout.start()
     try:
-        started = connection.execute("SELECT pg_postmaster_start_time()").fetchone()
+        cursor = connection.cursor()
+        cursor.execute("SELECT pg_postmaster_start_time()")
+        started = cursor.fetchone()
         connection.rollback()
     finally:
         timeout.cancel()

@@ -43,11 +43,16 @@ def test_a_store_continues_with_the_successor_of_a_frozen_server(server, monkeyp
         assert [summary_read.seq_num for summary_read in successor.summaries("LSSTCam")] == [2]
 
 
-def test_the_engine_that_a_butler_makes_has_the_same_limits(server):
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+def test_the_engine_that_a_butler_makes_has_the_same_limits(server, monkeypatch, driver):
+    monkeypatch.setattr(silent_server, "SLOW_STATEMENT_S", 0.2)
+    monkeypatch.setitem(silent_server.LIBPQ_TIMEOUTS, "connect_timeout", 2)
     daf_butler()
-    engine = sa.create_engine(server.replace("postgresql:", "postgresql+psycopg:"))
+    engine = sa.create_engine(server.replace("postgresql:", f"postgresql+{driver}:"))
     with engine.connect() as connection:
-        assert isinstance(connection.connection.dbapi_connection, silent_server.WatchdogConnection)
+        assert connection.execute(sa.text("SELECT 7 FROM pg_sleep(1.5)")).scalar() == 7, "a slow statement goes on"
+        with frozen(server), pytest.raises(sa.exc.OperationalError):
+            connection.execute(sa.text("SELECT 7"))
     engine.dispose()
 
 
