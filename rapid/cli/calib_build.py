@@ -145,11 +145,11 @@ def import_calibs(
     Example: rapid calib import /repo/main --collection LSSTCam/calib
     """
     from rapid.definitions.exposure.times import leap_seconds
-    from rapid.outside.butler.certified_calibs import KINDS, find_certified, read_image
+    from rapid.outside.butler.calib_import import import_calib
+    from rapid.outside.butler.certified_calibs import KINDS, find_certified
     from rapid.outside.butler.lazy_import import close_butler, daf_butler
     from rapid.outside.butler.repository import open_reader
     from rapid.stores.calibs.store import CalibStore
-    from rapid.stores.results.registry import IMPORT_NOTE
 
     if Path(repository).suffix.lower() in {".fits", ".fit", ".fts", ".fz", ".xisf"}:
         advice = "a master of another program needs no import: copy it into the folder of the raws"
@@ -166,12 +166,7 @@ def import_calibs(
         certified_calibs = find_certified(butler, collection, stores.camera, kinds=[kind] if kind else KINDS, at=at)
         for calib in (calib for calib in certified_calibs if detector_id in {None, calib.detector.id}):
             try:
-                record = store.certify(
-                    kind=calib.kind, camera=stores.camera.name, detector=calib.detector.id,
-                    image=read_image(butler, calib), physical_filter=calib.physical_filter,
-                    valid_from=calib.valid_from, valid_to=calib.valid_to, certified_by=whoami(),
-                    note=f"{IMPORT_NOTE}{calib.ref.run}, dataset {calib.ref.id}",
-                )  # fmt: skip
+                record = import_calib(butler, calib, store, camera=stores.camera.name, author=whoami())
             except (RapidError, OSError, ValueError) as error:
                 n_failed += 1
                 print_note(f"the {calib.kind} of {calib.detector.name} was not imported: {error}")

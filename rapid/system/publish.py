@@ -18,10 +18,11 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, RapidError
-from rapid.publish.delivery import Delivery, ResultsDestination, offer_night
+from rapid.publish.delivery import Delivery, ResultsDestination, close_destination, offer_night
 from rapid.publish.former_queues import LegacyQueues
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
+from rapid.publish.pointing_offsets import PointingOffsetFiles
 from rapid.publish.role import LEASE_S, Publisher
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.publisher import BucketDestination, RubinTVPublisher
@@ -104,6 +105,8 @@ def _make_destinations(settings: RoleSettings, camera: Camera, results: ResultsS
 
     if settings.publish_consdb:
         yield _make_consdb(settings, camera)
+    if settings.publish_pointing:
+        yield PointingOffsetFiles(settings.publish_pointing)
     if settings.publish_butler:
         yield _make_butler(settings, camera, results)
     if settings.publish_aos:
@@ -189,7 +192,7 @@ async def stand_in_for_publisher(settings: RoleSettings, job_queue: AsyncJobQueu
     try:
         await RequestDeadlines(destination, job_queue, camera, may_send=None).run()
     finally:
-        await asyncio.to_thread(destination.close)
+        await close_destination(destination)
 
 
 async def _expire_butler_outputs(
@@ -224,6 +227,22 @@ async def _follow_exposure_log(
         await job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data=make_revision_data(summary))
 
     await ExposureLog(settings.exposure_log, results, camera=camera.name).run(announce, leadership.is_held)
+
+
+async def _follow_butler_calibs(
+    settings: RoleSettings, job_queue: AsyncJobQueue, results: ResultsStore, camera: Camera, leadership: Leadership
+) -> None:
+    """Import newly certified calibs until cancelled; return at once if no repository is configured."""
+    if not settings.import_calibs:
+        return
+    from rapid.outside.butler.calib_import import CalibFollower
+    from rapid.publish.calib_updates import follow_calibs
+    from rapid.stores.calibs.store import CalibStore
+
+    collection = settings.import_calibs_collection or f"{camera.name}/calib"
+    store = CalibStore(settings.calibs, results)
+    follower = CalibFollower(settings.import_calibs, collection, camera, store, results)
+    await follow_calibs(follower, job_queue, is_active=leadership.is_held)
 
 
 def _make_max_age_options(settings: RoleSettings) -> dict[str, Any]:
@@ -294,7 +313,8 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
         request_deadlines = _watch_wavefront_requests(settings, destinations, job_queue, camera, leadership)
         exposure_log = _follow_exposure_log(settings, job_queue, results, camera, leadership)
         expiry = _expire_butler_outputs(settings, results, camera, leadership)
-        async with background_tasks(witness.follow(control), exposure_log, expiry, *request_deadlines):
+        calibs = _follow_butler_calibs(settings, job_queue, results, camera, leadership)
+        async with background_tasks(witness.follow(control), exposure_log, expiry, calibs, *request_deadlines):
             probes = [make_results_probe(results)]
             await run_with_health(
                 settings, job_queue, publisher.ready, lambda: publisher.run(stop), role="publish", probes=probes

@@ -256,6 +256,10 @@ class RoleSettings(Settings, DisplayOptions):
         description="Whether to write the cluster status for RubinTV to Redis. Its streams do not name a camera, so enable "
         "this for only one camera per Redis database.",
     )
+    publish_pointing: Path | None = Field(
+        default=None,
+        description="Folder of the files `dayObs_*.json`, from which the observatory's pointing script reads its offsets.",
+    )
     publish_butler: str = Field(
         default="",
         description="Butler repository to which results are written, created if necessary; none if empty. Requires the `butler` extra.",
@@ -302,6 +306,14 @@ class RoleSettings(Settings, DisplayOptions):
         default_factory=dict,
         description="InfluxDB with the telemetry for mount motion, alerts and analyses, as a mapping: "
         '{"url": "http://host:8086", "database": "efd"}. In the environment, write it as JSON.',
+    )
+    import_calibs: str = Field(
+        default="",
+        description="Butler repository whose certified biases, darks and flats the publish role keeps importing; none "
+        "if empty. Requires the `butler` extra.",
+    )
+    import_calibs_collection: str = Field(
+        default="", description="Calibration collection or chain that is imported; CAMERA/calib if empty."
     )
     exposure_log: str = Field(
         default="",
@@ -554,6 +566,7 @@ def has_destinations(settings: RoleSettings) -> bool:
     """Return whether the settings name any destination for the publish role."""
     return bool(
         settings.publish_rubintv
+        or settings.publish_pointing
         or settings.publish_butler
         or settings.publish_aos
         or settings.publish_consdb
@@ -564,6 +577,7 @@ def has_destinations(settings: RoleSettings) -> bool:
         or settings.publish_sasquatch
         or list_entry_points(DESTINATIONS)
         or settings.keep_butler_outputs_days is not None
+        or settings.import_calibs
         or settings.telemetry  # the publish role adds the mount's motion to summaries
     )
 

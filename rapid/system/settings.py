@@ -21,7 +21,7 @@ __all__ = ["RoleSettings", "make_settings"]
 SETTINGS_WITHOUT_DUTY: dict[Duty, dict[str, object]] = {
     Duty.METRICS: {"publish_influx": {}, "publish_sasquatch": {}},
     Duty.CONSDB: {"publish_consdb": ""},
-    Duty.RUBINTV: {"publish_rubintv": "", "publish_cluster": False, "rubintv": False},
+    Duty.RUBINTV: {"publish_rubintv": "", "publish_pointing": None, "publish_cluster": False, "rubintv": False},
     Duty.BUTLER: {"publish_butler": "", "butler_repo": ""},
     Duty.ACTIVE_OPTICS: {"publish_aos": ""},
 }

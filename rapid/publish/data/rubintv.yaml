@@ -28,6 +28,8 @@ columns:
     - {name: Ecliptic Latitude (deg), sources: [sky.ecliptic_latitude_deg], digits: 4}
     - {name: Sky angle, sources: [info.rotator_angle_deg]}
     - {name: Rotator angle, sources: [sky.rotator_deg], digits: 4}
+    - {name: delta Ra (arcsec), sources: [sky.delta_ra_arcsec]}
+    - {name: delta Dec (arcsec), sources: [sky.delta_dec_arcsec]}
     - {name: Vignetting minimum, sources: [info.vignetting]}
     - {name: Focus Z, sources: [info.focus_z_mm]}
     - {name: DIMM Seeing, sources: [info.seeing_arcsec], digits: 3}

@@ -19,6 +19,7 @@ from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import rank_pipeline
 from rapid.errors import NotFoundError
+from rapid.publish.pointing_offsets import compute_pointing_offsets
 from rapid.publish.rubintv.models import CELL_INDICATORS, MOVIES, CameraSpec, ChannelSpec, ColumnSpec, RubinTVConfig
 from rapid.publish.rubintv.sky_columns import compute_sky_values
 from rapid.publish.science_detectors import has_science_detectors, is_science_summary
@@ -289,7 +290,7 @@ def _read_first_available_value(column: ColumnSpec, exposure: ExposureSummary | 
 def _read_sky_values(exposure: ExposureSummary | QueuedExposure) -> dict[str, float]:
     if isinstance(exposure, ExposureSummary):
         with contextlib.suppress(NotFoundError, OverflowError):  # an unknown camera, or an impossible date
-            return compute_sky_values(exposure.info, load_camera(exposure.camera))
+            return compute_sky_values(exposure.info, load_camera(exposure.camera)) | compute_pointing_offsets(exposure)
     return {}
 
 

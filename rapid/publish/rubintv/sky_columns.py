@@ -10,18 +10,20 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.sky_position import Site
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import leap_seconds
+from rapid.publish.pointing_offsets import COLUMN_BY_OFFSET
 
 OBLIQUITY_DEG = 23.43928
 """Obliquity of the ecliptic at J2000."""
 
 SKY_SOURCES = frozenset(
     {"sidereal_time_h", "hour_angle_h", "ecliptic_longitude_deg", "ecliptic_latitude_deg", "rotator_deg"}
+    | COLUMN_BY_OFFSET.keys()
 )
 """The names that a column's source ``sky.NAME`` can have."""
 
 
 def compute_sky_values(info: Mapping[str, Any], camera: Camera) -> dict[str, float]:
-    """Return those of the `SKY_SOURCES` that the header allows, for the start of the exposure.
+    """Return those of the `SKY_SOURCES` that follow from the header, for the start of the exposure.
 
     As at the Rubin summit, the hour angle is the sidereal time minus the ICRS right ascension, without precession.
     """

@@ -1,5 +1,6 @@
 """`rapid calib import` on a real Butler repository, with files laid out as ``cp_pipe`` writes them."""
 
+import asyncio
 from contextlib import closing
 from datetime import datetime
 
@@ -10,10 +11,17 @@ from astropy.time import Time
 from lsst.daf.butler import Butler, CollectionType, DatasetRef, DatasetType, FileDataset, Timespan
 from typer.testing import CliRunner
 
+from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.cli import app
+from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
+from rapid.outside.butler.calib_import import CalibFollower
 from rapid.stores.calibs.store import CalibStore
+from rapid.stores.results.models import CalibState
 from rapid.stores.results.store import open_results
+from rapid.system.publish import run_publish
+from rapid.system.settings import make_settings
 from tests.support.night import adopt_small_camera
+from tests.support.waiting import wait_until
 
 NIGHT = datetime(2026, 11, 21, 3)  # noqa: DTZ001 - TAI has no zone
 IMPORTED_GAIN = 1.9
@@ -118,3 +126,56 @@ def test_a_calib_of_another_shape_fails_alone(observatory):
     assert observatory.levels("flat") is not None
     assert "has no collection missing" in str(observatory.run_import("--collection", "missing").exception)
     assert "has no such calib" in str(observatory.run_import("--kind", "dark").exception)
+
+
+@pytest.fixture
+def follow(observatory):
+    """Yield a function that updates the imported calibs, and returns how many have changed."""
+    with closing(open_results(str(observatory.folder / "results.sqlite"))) as results:
+        store, camera = CalibStore(observatory.folder / "calibs", results), observatory.camera
+        follower = CalibFollower(str(observatory.folder / "repo"), f"{camera.name}/calib", camera, store, results)
+        yield lambda: len(follower.update(NIGHT))
+
+
+def test_the_imported_calibs_follow_the_chain_and_only_new_ones_are_read(observatory, follow, monkeypatch):
+    gains = np.array([amp.gain for amp in observatory.detector.amps])
+    chain = f"{observatory.camera.name}/calib"
+    observatory.certify("bias", 1.0, collection="old", since="2026-11-10")
+    observatory.certify("dark", 1.0, shape=(7, 9))
+    assert follow() == 1
+    observatory.certify("bias", 2.0, since="2026-11-05")  # it leads the chain, although it starts earlier
+    assert (follow(), observatory.levels("bias")) == (2, pytest.approx(2.0 * gains))
+
+    monkeypatch.setattr("rapid.outside.butler.calib_import.read_image", None)
+    assert follow() == 0
+    observatory.butler.collections.redefine_chain(chain, ["old"])
+    assert (follow(), observatory.levels("bias")) == (1, pytest.approx(gains))
+    observatory.butler.collections.redefine_chain(chain, [])
+    assert (follow(), observatory.levels("bias")) == (2, None)
+
+
+def test_a_calib_that_a_person_has_rejected_stays_out_and_its_predecessor_serves(observatory, follow):
+    observatory.certify("bias", 1.0, collection="old")
+    assert observatory.run_import().exit_code == 0
+    assert follow() == 0
+    earlier_levels = observatory.levels("bias")
+    observatory.certify("bias", 2.0, since="2026-11-15")
+    assert follow() == 1
+    with closing(open_results(str(observatory.folder / "results.sqlite"))) as results:
+        newest, _ = results.calibs(observatory.camera.name)
+        results.set_calib_state(newest.camera, newest.calib_id, CalibState.REJECTED, author="ann")
+    assert (follow(), observatory.levels("bias")) == (0, earlier_levels)
+
+
+async def test_the_publish_role_imports_calibs_in_shadow_mode(observatory, monkeypatch):
+    monkeypatch.setenv(READ_ONLY_BUTLER_VARIABLE, "")  # shadow mode sets it
+    observatory.certify("flat", 1.0, since="2020-01-01")
+    places = {"data": observatory.folder, "import_calibs": str(observatory.folder / "repo")}
+    stop = asyncio.Event()
+    with EmbeddedValkey(observatory.folder / "valkey") as valkey:
+        settings = make_settings(camera=observatory.camera.name, shadow=True, redis_url=valkey.url, **places)
+        role = asyncio.create_task(run_publish(settings, stop))
+        await asyncio.to_thread(wait_until, lambda: role.done() or observatory.levels("flat"))
+        stop.set()
+        await role
+    assert observatory.levels("flat") is not None

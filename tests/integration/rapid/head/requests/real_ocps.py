@@ -15,6 +15,11 @@ from unittest import mock
 
 SalIndex = enum.IntEnum("SalIndex", {"LSSTCam": 3, "RA": 101})
 
+STUBBED_MODULES = (
+    "ts", "ts.utils", "ts.xml.enums.OCPS", "ts.standardscripts.base_block_script", "dm.OCPS", "ts.salobj.base_script",
+    "ts.observatory.control.maintel.lsstcam", "ts.observatory.control.maintel.mtcs", "summit.utils",
+)  # fmt: skip
+
 
 class Component:
     """The base classes of SAL, as far as the two programs use them."""
@@ -49,9 +54,9 @@ class Component:
 
 def load(variable: str, module: str, monkeypatch) -> dict:
     """Return the names of a module in the checkout that a variable names."""
-    sal = mock.MagicMock(SalIndex=SalIndex, BaseBlockScript=Component, __version__="0")
+    sal = mock.MagicMock(SalIndex=SalIndex, BaseScript=Component, BaseBlockScript=Component, __version__="0")
     sal.salobj.ConfigurableCsc = Component
-    for name in ("ts", "ts.utils", "ts.xml.enums.OCPS", "ts.standardscripts.base_block_script", "dm.OCPS"):
+    for name in STUBBED_MODULES:
         monkeypatch.setitem(sys.modules, f"lsst.{name}", sal)
     path = Path(os.environ[variable], "python", *module.split(".")).with_suffix(".py")
     return runpy.run_path(str(path), run_name=module)
