@@ -14,6 +14,8 @@ settings:
   RAPID_PUBLISH_RUBINTV: s3://rubintv?endpoint_url=https://s3.rubintv.cp.lsst.org&profile=summit-data-summit
   RAPID_PUBLISH_CONSDB: http://consdb-pq.consdb:8080/consdb
   RAPID_PUBLISH_AOS: LSSTCam
+  RAPID_PUBLISH_POINTING: /pointing
+  RAPID_IMPORT_CALIBS: LSSTCam
   RAPID_PUBLISH_SASQUATCH: {url: "http://sasquatch-rest-proxy.sasquatch:8082", namespace: lsst.dm.rapid}
   RAPID_EXPOSURE_LOG: https://summit-lsp.lsst.codes/exposurelog/messages
   # A lost worker is given up after three leases, and a lost gather after one.
@@ -184,6 +186,8 @@ butler:
   mounts:
     - {name: lsstcam-data, mountPath: /repo/LSSTCam, server: nfs-lsstcam.cp.lsst.org, path: /lsstcam/repo/LSSTCam}
     - {name: project-shared, mountPath: /project, server: nfs-project.cp.lsst.org, path: /project, readOnly: true}
+    # The script correct_pointing reads this folder (lsst-ts/ts_externalscripts, 34c0557).
+    - {name: pointing, mountPath: /pointing, server: nfs-project.cp.lsst.org, path: /project/rubintv/LSSTCam/sidecar_metadata}
 
 kafka:
   enabled: true

@@ -92,7 +92,7 @@ class Observatory:
             dimensions = butler.dimensions.conform(["visit", "detector"])
             butler.registry.registerDatasetType(DatasetType("zernikes", dimensions, "AstropyQTable"))
         self.shares = {"/repo/LSSTCam": Path(self.butler.root)}
-        for name in ("project", "calibs"):
+        for name in ("project", "calibs", "pointing"):
             self.shares[f"/{name}"] = self.folder / name
             self.shares[f"/{name}"].mkdir()
         self._n_taken = 0

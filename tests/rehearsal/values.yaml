@@ -17,6 +17,7 @@ files:
 settings:
   RAPID_PUBLISH_SASQUATCH: null
   RAPID_EXPOSURE_LOG: null
+  RAPID_IMPORT_CALIBS: null
   AWS_EC2_METADATA_DISABLED: "true"
 telemetry: null
 kafka: {schemas: ""}

@@ -145,7 +145,8 @@ spec:
         - {name: products, mountPath: /products}
         {{- end }}
         {{- if $hasCalibs }}
-        - {name: calibs, mountPath: /calibs{{ if ne $role "worker" }}, readOnly: true{{ end }}}
+        {{- $importsCalibs := and (eq $role "publish") $all.settings.RAPID_IMPORT_CALIBS }}
+        - {name: calibs, mountPath: /calibs{{ if not (or (eq $role "worker") $importsCalibs) }}, readOnly: true{{ end }}}
         {{- end }}
         {{- if $hasAlerts }}
         - {name: alerts, mountPath: /site/alerts, readOnly: true}

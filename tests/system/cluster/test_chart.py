@@ -397,6 +397,14 @@ def test_shadow_mode_has_only_read_only_credentials_until_a_duty_writes_to_the_b
     assert {"name": "PGUSER", "value": login.replace("butler", "oods")} in variables
 
 
+def test_the_publisher_of_the_summit_may_write_calibs_and_pointing_offsets(read_settings):
+    objects = render_chart(*SUMMIT)
+    publish, pod = read_settings(objects, "rapid-publish"), dict(list_pods(objects))["rapid-publish"]
+    writable = {mount["mountPath"] for mount in pod["containers"][0]["volumeMounts"] if not mount.get("readOnly")}
+    assert publish.import_calibs
+    assert {str(publish.calibs), str(publish.publish_pointing)} <= writable
+
+
 def test_the_roles_and_the_neighbours_log_in_to_the_valkey_of_the_summit(tmp_path):
     """Run the pod's two containers here, with their arguments, secrets and configuration."""
     objects, port = render_chart(*SUMMIT), free_port()
