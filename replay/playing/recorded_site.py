@@ -47,6 +47,7 @@ def restore_site(inputs: NightInputs, finder: FileFinder, folder: Path) -> dict[
         "results_url": str(data / "results.sqlite"),
         "products_url": str(data / "products"),
         "calibs_path": data / "calibs",
+        "import_calibs": "",  # the recorded calibs apply, not those that the Butler has now
         "shadow": True,
         "duties": Duty.REQUESTS.value,
     }
