@@ -134,7 +134,7 @@ class CameraClock:
             is_from_camera = not is_late and self._is_from_camera(arrival, is_watched=is_watched, is_copied=is_copied)
             is_live = is_live or is_from_camera
             if is_live and (is_from_camera or arrival.is_ahead):
-                arrival = _with_clock_offset(arrival)
+                arrival = self._with_clock_offset(arrival)
             if is_live and not is_late:
                 arrival = self._order_by_arrival(arrival, is_copied=is_copied, now=now)
         arrival = replace(arrival, stamp=replace(arrival.stamp, is_archival=not is_live))
@@ -204,6 +204,19 @@ class CameraClock:
                 return True
         return False
 
+    def _with_clock_offset(self, arrival: _Arrival) -> _Arrival:
+        """Return an exposure with the offset of the camera's clock, and with its arrival as its time if that is large.
+
+        Old files that are fed in faster than they were taken keep their headers' times. Whether one of them counts as
+        copied depends on the load of the machine, and a night with two kinds of times would split its alerts.
+        """
+        stamp = replace(arrival.stamp, clock_offset_s=-arrival.lag_s)
+        gap_s, header_gap_s = arrival.intervals_s(self._arrivals[-1] if self._arrivals else arrival)
+        is_sped_up = 0.0 <= gap_s < header_gap_s / 2
+        if arrival.is_ahead or (arrival.lag_s > CLOCK_TOLERANCE_S and not is_sped_up):
+            stamp = replace(stamp, observed_at=stamp.arrived_at)
+        return replace(arrival, stamp=stamp)
+
     def _order_by_arrival(self, arrival: _Arrival, *, is_copied: bool, now: datetime) -> _Arrival:
         """Return a live exposure with the epoch and the time that put it where its arrival says."""
         newest, stamp = self._newest, arrival.stamp
@@ -225,14 +238,6 @@ class CameraClock:
             earliest = newest.stamp.observed_at + timedelta(milliseconds=1)
             stamp = replace(stamp, observed_at=max(stamp.observed_at, earliest))
         return replace(arrival, stamp=stamp)
-
-
-def _with_clock_offset(arrival: _Arrival) -> _Arrival:
-    """Return an exposure with the offset of the camera's clock, and with its arrival as its time if that is large."""
-    stamp = replace(arrival.stamp, clock_offset_s=-arrival.lag_s)
-    if abs(arrival.lag_s) > CLOCK_TOLERANCE_S:
-        stamp = replace(stamp, observed_at=stamp.arrived_at)
-    return replace(arrival, stamp=stamp)
 
 
 def _sorts_after(arrival: _Arrival, other: _Arrival, *, now: datetime) -> bool:

@@ -162,6 +162,14 @@ def test_old_files_that_are_fed_in_one_by_one_are_no_wrong_clock():
     assert site.alerts == {}
 
 
+def test_an_old_night_keeps_its_times_if_its_copy_stalls_now_and_then():
+    site = Observatory()
+    header_ends = [START - YEAR + timedelta(minutes=2 * index) for index in range(8)]
+    for header_end, gap_s in zip(header_ends, [2, 2, 20, 20, 2, 20, 2, 2], strict=True):
+        site.copy([header_end], gap_s=gap_s)
+    assert [AlertExposure.from_summary(summary).taken_at for summary in site.summaries] == header_ends
+
+
 def test_nothing_is_archival_without_an_age_limit():
     assert not any(Observatory(max_age_s=None).copy(list_times(START - YEAR)))
 
