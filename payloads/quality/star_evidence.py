@@ -40,6 +40,13 @@ MIN_BRIGHT_FLUX_SIGMA, MAX_BRIGHT_AXIS_RATIO = 400.0, 1.2
 """Minimum flux of the brightest of them in units of a pixel's noise, and their maximum relative axis ratio."""
 MAX_BLEND_FWHM_PX, MAX_SEPARATE_HITS = 3.5, 50
 """Width that touching hits can reach, and the number of detections above which some will touch."""
+MAX_GROUP_FWHM_PX, MAX_GROUP_CHARGE_E = 6.0, 3 * MAX_HIT_CHARGE_E
+"""Width and charge up to which a single source may be a few crossing tracks."""
+MAX_MISFIT, MISFIT_NOISE_ALLOWANCE = 0.08, 1.5
+"""Maximum deviation of a star from a Gaussian in three quarters of its pixels: a fraction of its peak, plus a multiple of
+a pixel's noise. The other quarter may be hot pixels."""
+MAX_FITTED_SIGMA = 2.2
+"""Distance from a source's centre up to which its pixels are compared, in its standard deviations."""
 MIN_BRIGHTNESS_RANGE = 3.0
 """Minimum flux of the brightest tenth of such stars, relative to the median source. Star counts give 7 or more."""
 MIN_UNSATURATED_KURTOSIS = 1.95
@@ -111,7 +118,8 @@ class StarEvidence:
 
         is_star = is_candidate & self._mark_distinct(measured) & (_measure_width(measured) >= min_fwhm_px)
         for index in np.flatnonzero(is_star):
-            is_star[index] = self._are_stars(measured.select(np.arange(len(measured)) == index))
+            source = measured.select(np.arange(len(measured)) == index)
+            is_star[index] = self._are_stars(source) and not self._is_group_of_hits(source)
         is_star = self._mark_locus(measured, is_star)
 
         if len(self.sources) > MAX_SEPARATE_HITS and np.count_nonzero(is_star) < MIN_LOCUS_STARS:
@@ -154,6 +162,23 @@ class StarEvidence:
         fwhm_arcsec = SIGMA_TO_FWHM * median(group.sigma_px) * (self.scale_arcsec or math.inf)
         return fwhm_arcsec >= MIN_FAINT_NARROW_ARCSEC and self._has_bright_stars
 
+    def _is_group_of_hits(self, source: Stars) -> bool:
+        """Return whether a single source is small and faint enough to be crossing tracks, and has no star's profile."""
+        if _measure_width(source)[0] > MAX_GROUP_FWHM_PX or self._examine_typical(source).charge_e > MAX_GROUP_CHARGE_E:
+            return False
+
+        radius = math.ceil(MAX_FITTED_SIGMA * source.major_px[0])
+        stamp, dx, dy = self._cut_out(source.x[0], source.y[0], radius, source.background[0])
+        dy = dy[:, np.newaxis]
+        distance_squared = (source.iyy * dx**2 + source.ixx * dy**2 - 2.0 * source.ixy * dx * dy) / source.sigma_px**4
+        is_fitted = distance_squared < MAX_FITTED_SIGMA**2
+
+        pixels = stamp[is_fitted]
+        profile = np.exp(-0.5 * distance_squared[is_fitted])
+        peak = (pixels @ profile) / (profile @ profile)
+        misfit = np.quantile(np.abs(pixels - peak * profile), 0.75)
+        return bool(misfit > MAX_MISFIT * peak + MISFIT_NOISE_ALLOWANCE * (self.sky.noise or 0.0))
+
     def _has_wider_stars(self, locus: Stars, measured: Stars) -> bool:
         """Return whether a faint, narrow locus is one of hits, because the brightest sources are far wider stars."""
         width_px = median(_measure_width(locus))
@@ -190,15 +215,21 @@ class StarEvidence:
         examined = np.array([self._examine(*source) for source in first.tolist()])
         return _Light(*medians(examined.T).tolist())
 
-    def _examine(self, x: float, y: float, sigma_px: float, level: float) -> _Light:
-        radius = math.ceil(2.0 * sigma_px) + 1
+    def _cut_out(
+        self, x: float, y: float, radius: int, level: float
+    ) -> tuple[NDArray[np.float32], NDArray[np.float64], NDArray[np.float64]]:
+        """Return the light above a level around a position, and the offsets of its columns and of its rows."""
         column = max(round(x) - radius, 0)
         row = max(round(y) - radius, 0)
         stamp = self.image[row : row + 2 * radius + 1, column : column + 2 * radius + 1]
         stamp = replace_non_finite(stamp - np.float32(level))
+        return stamp, np.arange(stamp.shape[1]) + (column - x), np.arange(stamp.shape[0]) + (row - y)
 
-        row_weights = np.exp(-0.5 * ((row + np.arange(stamp.shape[0]) - y) / sigma_px) ** 2)
-        column_weights = np.exp(-0.5 * ((column + np.arange(stamp.shape[1]) - x) / sigma_px) ** 2)
+    def _examine(self, x: float, y: float, sigma_px: float, level: float) -> _Light:
+        stamp, dx, dy = self._cut_out(x, y, math.ceil(2.0 * sigma_px) + 1, level)
+
+        row_weights = np.exp(-0.5 * (dy / sigma_px) ** 2)
+        column_weights = np.exp(-0.5 * (dx / sigma_px) ** 2)
         flux = float(row_weights @ stamp @ column_weights)
         smooth = np.asarray(cv2.medianBlur(stamp, 3), dtype=np.float32)
 

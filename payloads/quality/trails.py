@@ -28,6 +28,8 @@ MIN_WIDTH_PX = 0.6
 """Minimum standard deviation across a line that follows the columns, for it to count as a trail [px]."""
 POINT_AXIS_RATIO, POINT_WIDTH_RANGE = 1.5, (0.7, 1.5)
 """Maximum axis ratio of an untrailed source, and the range of its width relative to that of the trails."""
+MAX_HIT_WIDTH_PX = 1.0
+"""Maximum standard deviation across the footprint of a cosmic ray, with the smoothing of faint footprints [px]."""
 POINT_SIGMA = 15.0
 """Minimum peak of an untrailed source in units of the noise. A fainter one may be a bright spot of a faint trail."""
 
@@ -140,15 +142,19 @@ def find_trails(footprints: list[Footprint]) -> Trails:
     is_alike &= (log_ratio < math.log(MAX_LENGTH_RATIO)) & (is_truncated | (log_ratio > -math.log(MAX_LENGTH_RATIO)))
     is_in_group = is_alike[np.argmax(is_alike.sum(axis=1))]
     n = int(is_in_group.sum())
-    # Other sources that are at least as long are overlapping trails or galaxies, which are no evidence against trails.
-    shortest_trail_px = min(
-        trail.major_px for trail, is_member in zip(candidates, is_in_group, strict=True) if is_member
-    )
-    n_counted = n + sum(footprint.major_px < shortest_trail_px for footprint in footprints)
-    if n < max(MIN_TRAILS, MIN_FRACTION * len(footprints)):
+    members = [trail for trail, is_member in zip(candidates, is_in_group, strict=True) if is_member]
+    width_px = median(np.array([trail.minor_px for trail in members]))
+
+    # An untrailed star is as wide as a trail. Cosmic rays and hot pixels are narrower, and no evidence against trails.
+    min_star_px = min(POINT_WIDTH_RANGE[0] * width_px, MAX_HIT_WIDTH_PX)
+    sources = [footprint for footprint in footprints if footprint.minor_px >= min_star_px]
+    if n < max(MIN_TRAILS, MIN_FRACTION * len(sources)):
         return Trails(fraction=0.0)
+
+    # Nor are other sources that are at least as long, which are overlapping trails or galaxies.
+    shortest_trail_px = min(trail.major_px for trail in members)
+    n_counted = n + sum(source.major_px < shortest_trail_px for source in sources)
     complete_lengths = lengths[is_in_group & ~is_truncated]
-    width_px = median(np.array([trail.minor_px for trail in candidates])[is_in_group])
     return Trails(
         n=n,
         fraction=n / n_counted,

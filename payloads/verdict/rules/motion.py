@@ -108,11 +108,11 @@ def find_wind_shake(signals: Signals) -> Finding | None:
 @rule(CauseKind.MOTION)
 def find_elongation(signals: Signals) -> Finding | None:
     """Find elongated stars without telemetry. An action is advised only if the last two exposures were elongated too."""
-    finding = _find_motion(
-        signals, "unconfirmed" if signals.features.has_doubtful_psf else "once", MotionSource.UNKNOWN
-    )
+    finding = _find_motion(signals, "once", MotionSource.UNKNOWN)
     if finding is None:
         return None
+    if signals.features.has_doubtful_psf:  # A galaxy is just as elongated in every exposure.
+        return finding.as_variant("unconfirmed")
 
     is_persistent = signals.blur.is_elongation_persistent(is_significant=finding.is_significant)
     if is_persistent and signals.blur.is_elongation_constant:

@@ -76,6 +76,16 @@ def test_a_frame_without_stars_is_never_good(kind, n_hits):
         assert judge_metrics(n_psf_stars=n_stars, psf_fwhm_arcsec=fwhm_px).judgement is not Judgement.GOOD
 
 
+@pytest.mark.parametrize("seed", range(4))
+def test_crossing_tracks_are_no_single_star(seed):
+    rng = np.random.default_rng(seed)
+    angles = np.pi * (rng.random() + np.arange(3) / 3)
+    offsets = (COLUMNS + 1j * ROWS)[..., None] * np.exp(-1j * angles) - 1j * rng.uniform(-1, 1, 3)
+    tracks = 500.0 * (np.abs(offsets) < 3.5) * np.exp(-0.5 * (offsets.imag / 0.6) ** 2)
+    assert measure_stars(scatter(rng, [tracks.sum(axis=2)]), 0.8)[0] == 0
+    assert measure_stars(scatter(rng, [tracks.sum() * draw_spot(rng, 3.5)]), 0.8)[0] == 1
+
+
 @pytest.mark.parametrize("kind", HITS)
 def test_a_few_stars_are_found_among_many_hits(kind):
     rng = np.random.default_rng(1)
@@ -100,6 +110,17 @@ def test_faint_trails_among_cosmic_rays_are_found_in_any_direction(angle_deg):
     metrics = measure(light)
     assert metrics["trail_fraction"] > 0.5
     assert abs(np.sin(np.radians(metrics["trail_angle_deg"] - angle_deg))) < 0.03
+
+
+@pytest.mark.parametrize("length_px", [15, 40, 120])
+def test_cosmic_rays_do_not_outvote_short_trails(length_px):
+    rng = np.random.default_rng(4)
+    light = np.zeros((SIDE_PX, SIDE_PX))
+    for row in range(50, 480, 80):
+        column = rng.integers(60, 330)
+        light[row, column : column + length_px] = rng.uniform(400, 2500)
+    light = cv2.GaussianBlur(light, (0, 0), 1.0) + scatter(rng, [HITS["round"](rng) for _ in range(12)])
+    assert measure(light)["trail_fraction"] > 0.5
 
 
 @pytest.mark.parametrize(
