@@ -14,13 +14,13 @@ from payloads.focus.exposures import (
     convert_to_focuser_unit,
     find_focus_side,
 )
-from payloads.measured import Metric, as_finite_float
+from payloads.measured import as_finite_float
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
 from rapid.gather.additions import add_product, add_to_published
+from rapid.judging.sweeps import fit_recognised_sweep, is_in_recognised_sweep
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.focus import FocusStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -78,21 +78,8 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
 
 def add_recognised_sweep(summary: ExposureSummary, results: ResultsStore) -> None:
     """Add the metrics of best focus if the verdict has recognised a sweep that no header announces."""
-    if summary.verdict is None or not summary.verdict.is_in_sweep or summary.image_type == ImageType.FOCUS.value:
-        return
-    camera = load_camera(summary.camera)
-    night = FocusStore(results, camera, summary.run).read_night(summary.day_obs, last_exposure=summary.exposure)
-    sweep, focuser = night.sweep_by_exposure.get(summary.exposure), camera.headers.focus
-    if sweep is not None and (best := sweep.best) is not None:
-        unit_mm = focuser.unit_mm if focuser else 1.0
-        metrics: dict[str, Metric] = {
-            "n_sweep_points": len(sweep.points),
-            "best_focus_mm": best.best_focus_mm * unit_mm,
-            "best_focus_error_mm": best.total_error_mm * unit_mm,
-            "best_fwhm_arcsec": sweep.best_size,
-            "best_focus_outside_sweep": False,
-        }
-        summary.metrics |= convert_to_focuser_unit(metrics, focuser)
+    if is_in_recognised_sweep(summary, summary.verdict):
+        summary.metrics |= fit_recognised_sweep(summary, results, load_camera(summary.camera))
 
 
 def add_donut_pair(summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> None:

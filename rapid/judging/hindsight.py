@@ -13,6 +13,8 @@ from pydantic import TypeAdapter, ValidationError
 
 from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
 from payloads.verdict.verdict import Verdict
+from rapid.definitions.camera.models import Camera
+from rapid.judging.sweeps import fit_unfinished_sweeps
 from rapid.judging.verdicts import find_camera, revise_verdicts
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.due import DueStore, NightKey
@@ -37,22 +39,31 @@ class Hindsight:
         Why the night could not be judged again; empty if it was.
     unit_factors
         The factors for sizes and for charges, by exposure id, where the pixel scale or the gain has since been corrected.
+    sweep_fits
+        The metrics of best focus that the summaries of a sweep lack, by exposure id.
     """
 
     revisions: Mapping[str, tuple[str, Verdict]] = field(default_factory=dict)
     problem: str = ""
     unit_factors: Mapping[int, tuple[float, float]] = field(default_factory=dict)
+    sweep_fits: Mapping[int, Mapping[str, Scalar]] = field(default_factory=dict)
 
     @classmethod
     def collect(
         cls,
         results: ResultsStore,
         summaries: Sequence[ExposureSummary],
-        revised: Iterable[tuple[ExposureSummary, Verdict]],
+        revised: Sequence[tuple[ExposureSummary, Verdict]],
     ) -> "Hindsight":
         """Return the hindsight of some summaries of a night, from their `revise_verdicts`."""
         revisions = {_name_summary(summary): (_read_text(summary), verdict) for summary, verdict in revised}
-        return cls(revisions, unit_factors=_find_unit_factors(results, summaries))
+        if not summaries or (camera := find_camera(summaries[0].camera)) is None:
+            return cls(revisions)
+        return cls(
+            revisions,
+            unit_factors=_find_unit_factors(results, summaries, camera),
+            sweep_fits=fit_unfinished_sweeps(revised, results, camera),
+        )
 
     def encode(self) -> bytes:
         """Return the document that is stored."""
@@ -70,9 +81,10 @@ class Hindsight:
         stored, revised = self.revisions.get(_name_summary(summary), ("", None))
         if revised is None or stored != _read_text(summary):
             return summary
-        return summary.model_copy(
-            update={"verdict": revised, "metrics": self.convert(summary.exposure, summary.metrics)}
-        )
+        metrics = summary.metrics
+        if sweep_fit := self.sweep_fits.get(summary.exposure):
+            metrics = {**sweep_fit, **metrics}
+        return summary.model_copy(update={"verdict": revised, "metrics": self.convert(summary.exposure, metrics)})
 
     def convert(self, exposure_id: int, metrics: dict[str, Scalar]) -> dict[str, Scalar]:
         """Return the metrics of an exposure, or of one of its detectors, for the present pixel scale and gain."""
@@ -122,13 +134,14 @@ def judge_whole_night(
         Raised if the site's file of requirements is not valid.
     """
     summaries = load_compact_exposure_summaries(results, camera, day_obs, run=run)
-    return Hindsight.collect(results, summaries, revise_verdicts(summaries, results, requirements=requirements))
+    revised = list(revise_verdicts(summaries, results, requirements=requirements))
+    return Hindsight.collect(results, summaries, revised)
 
 
-def _find_unit_factors(results: ResultsStore, summaries: Sequence[ExposureSummary]) -> dict[int, tuple[float, float]]:
+def _find_unit_factors(
+    results: ResultsStore, summaries: Sequence[ExposureSummary], camera: Camera
+) -> dict[int, tuple[float, float]]:
     measured = [summary for summary in summaries if summary.imported_from is None]
-    if not measured or (camera := find_camera(summaries[0].camera)) is None:
-        return {}
     store = FeatureStore(results.engine)
     factors = {}
     for summary in measured:

@@ -7,9 +7,9 @@ from typing import Any
 
 from payloads.verdict.features.models import Features
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.models import ImageType
 from rapid.gather.additions import add_to_published
 from rapid.gather.sweep import SERIES_RESULTS, add_donut_pair, add_focus_sweep, add_recognised_sweep
+from rapid.judging.sweeps import is_in_recognised_sweep
 from rapid.judging.verdicts import judge_summary, judge_with_hindsight
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.products.store import ProductsStore
@@ -110,7 +110,7 @@ class SummaryReviser:
 
     def _add_start_to_sweep(self, summary: ExposureSummary) -> Iterator[ExposureSummary]:
         """Correct the verdicts on the first exposures of a sweep, which were judged before it could be recognised."""
-        if summary.verdict is None or not summary.verdict.is_in_sweep or summary.image_type == ImageType.FOCUS.value:
+        if not is_in_recognised_sweep(summary, summary.verdict):
             return
         nearby = self._results.summaries(
             summary.camera, day_obs=summary.day_obs, run=summary.run, before=summary.exposure, limit=MAX_SWEEP_LENGTH

@@ -4,6 +4,7 @@ import contextlib
 
 import numpy as np
 import pytest
+import sqlalchemy as sa
 
 from rapid.alerts.exposures import AlertExposure
 from rapid.definitions.camera.headers import FocusKey, HeaderKeys
@@ -11,7 +12,9 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.translate import translate
 from rapid.display.api.focus.assemble import make_focus_night
 from rapid.gather.verdict import add_verdict
+from rapid.judging.hindsight import read_stored_hindsight
 from rapid.stores.products.store import open_products
+from rapid.stores.results.due import NightKey
 from rapid.stores.results.focus import FocusStore
 from rapid.stores.results.store import open_results
 from tests.support.settling import settle
@@ -39,6 +42,23 @@ def test_all_exposures_of_a_sweep_are_known_as_such_in_the_end(tmp_path, order):
     assert summaries[-1].metrics["best_focus_mm"] == pytest.approx(1.2)
     (shown,) = make_focus_night(summary.day_obs, summaries, sweeps).sweeps
     assert (shown.best_focus_mm, len(shown.points)) == (pytest.approx(1.2), 5)
+
+
+def test_hindsight_fits_a_sweep_that_an_earlier_version_has_left_without_best_focus(tmp_path):
+    night = [make_summary_and_result(n, focus_z_mm=z_mm) for n, z_mm in enumerate(POSITIONS_MM, start=1)]
+    with contextlib.closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+        for summary, result in reversed(night):
+            summary.metrics["psf_fwhm_arcsec_median"] = float(np.hypot(1.0, summary.seq_num - 3))
+            results.put_result(result)
+            add_verdict(summary, results, [result])
+            results.put_summary(summary)
+        with results.engine.begin() as connection:
+            connection.execute(sa.text("DELETE FROM night_due"))
+        settle(results)
+        last = results.same_summary(night[-1][0])
+        hindsight = read_stored_hindsight(results, NightKey(last.camera, last.run, last.day_obs))
+    assert "best_focus_mm" not in last.metrics
+    assert hindsight.revise_one(last).metrics["best_focus_mm"] == pytest.approx(1.2)
 
 
 @pytest.mark.parametrize(
