@@ -204,12 +204,16 @@ def test_a_page_shows_the_stored_grades_while_another_process_renews_them(open_p
     accept_limit(stage)
     page = open_page(f"{url}/night/{DAY_OBS}")
     expect(page.locator("#renewing")).to_be_visible()
+    now_page = open_page(url)
+    expect(now_page.locator("#renewing")).to_be_visible()
     expect(page.locator("td.grade [data-mark^=good]")).to_have_count(12)
     assert httpx.get(f"{url}/api/nights/{DAY_OBS}/csv", timeout=TIMEOUT_S).status_code == 503
 
     lease.release()
     expect(page.locator("td.grade [data-mark=bad]")).to_have_count(4)
     expect(page.locator("#renewing")).to_be_hidden()
+    expect(now_page.locator("#renewing")).to_be_hidden()
+    expect(now_page.locator("#last-hour")).to_contain_text("4 Bad")
 
 
 def test_the_fault_report_has_the_verdict_with_hindsight_and_the_observers_grade(stage, url):

@@ -382,6 +382,7 @@ async function loadNight() {
   const night = await getJSON(`/api/nights/${dayObs}`);
   nightError = null;
   if (night.day_obs !== dayObs) return;
+  $("#renewing").hidden = !night.is_renewing;
   night.exposures.forEach(learn);
   timeline.annotate({ twilight: night.twilight });
   if (shown && rows.has(shown.row.exposure_id) && !shown.row.version) rows.set(shown.row.exposure_id, shown.row);
@@ -416,6 +417,14 @@ stream = new LiveStream({
     sources: (message) => showSources(message.sources),
     log: (message) => message.day_obs === dayObs && loadObserved().catch(() => {}),
     exclusions: () => loadObserved().catch(() => {}),
+    settling: ({ due, renewed }) => {
+      $("#renewing").hidden = !due.includes(dayObs);
+      if (!renewed.includes(dayObs)) return;
+      updateLastHour();
+      isStoryOld = true;
+      // Only the newest night's rows are sent when they change.
+      if (dayObs !== newestNight) reload();
+    },
     reset: () => reload(),
   },
 });
