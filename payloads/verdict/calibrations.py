@@ -38,10 +38,10 @@ def judge_verification(
     judgement = GRADE_BY_OUTCOME.get(str(metrics["verify_outcome"]), Judgement.CANNOT_TELL)
     if judgement is Judgement.GOOD:
         return Verdict(judgement=judgement)
-    if purpose.is_experiment:
-        return judge_experiment(f"a {purpose.value.replace('_', ' ')}")
     # Summaries of earlier releases have neither of these.
     finding, action = (str(metrics.get(name) or "") for name in ("verify_finding", "verify_action"))
+    if purpose.is_experiment:
+        return judge_experiment(f"a {purpose.value.replace('_', ' ')}", finding)
     if judgement is Judgement.CANNOT_TELL:
         not_measured = NotMeasured(code="verification", what="Verification", why="a required test had no value")
         reason = "The verification is incomplete." + (f" {finding}." if finding else "")

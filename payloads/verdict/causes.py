@@ -381,8 +381,7 @@ class CauseKind(StrEnum):
     TWILIGHT = "twilight", CauseSpec(
         "Twilight", "The sun is not far enough below the horizon for this exposure.",
         {"sun": Message("Twilight: the sky is {ratio:ratio} times as bright as at night", ACTION_TWILIGHT),
-         "predicted": Message("Twilight: with the sun this high, the sky is at least {ratio:ratio} times as bright as at night",
-                              ACTION_TWILIGHT)},
+         "predicted": Message("Twilight: the sun is only {depression:.0f}° below the horizon", ACTION_TWILIGHT)},
         explains=(SKY, TIME), group=BACKGROUND)
     STRAY_LIGHT = "stray_light", CauseSpec(
         "Stray light", "Light from outside the field, such as a lamp or a reflection, falls on a part of it.",

@@ -25,10 +25,13 @@ FEIGNED_CAUSES = {
 """The causes that a stale card can feign, by the code of the contradiction that betrays it."""
 
 
-def judge_experiment(what: str) -> Verdict:
-    """Return the verdict on an exposure of which nothing is expected. ``what`` is a phrase such as "a test"."""
+def judge_experiment(what: str, finding: str = "") -> Verdict:
+    """Return the verdict on an exposure of which nothing is expected. ``what`` is a phrase such as "a test".
+
+    The ``finding`` says how it differs from an ordinary exposure.
+    """
     not_measured = NotMeasured(code=UnmeasuredCode.EXPERIMENT.value, what="Grade", why=f"it is taken for {what}")
-    reason = f"Not graded, because its header marks it as {what}."
+    reason = f"Not graded, because its header marks it as {what}." + (f" {finding}." if finding else "")
     return Verdict(judgement=Judgement.CANNOT_TELL, reason=reason, not_measured=(not_measured,))
 
 

@@ -145,7 +145,6 @@
 
 - name: ungraded_exposures
   description: It fires when three science exposures in a row could not be graded, so that cloud or defocus would go unnoticed.
-  group: unreadable_raws
   system: n_ungraded_exposures
   when: {min: 3}
   episode_gap_s: 1860

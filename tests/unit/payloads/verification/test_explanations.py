@@ -10,6 +10,7 @@ from payloads.verification.exposure_report import report_exposure
 from payloads.verification.measures import known_tests
 from payloads.verification.models import Interval, Limits, Measurement, Outcome, Scope, Subject, Verification
 from payloads.verification.thresholds import load_thresholds
+from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.camera.store import load_camera
 
 LIMITS = Limits(warn=Interval(low=-0.05, high=0.05), error=Interval(low=-0.2, high=0.1))
@@ -54,6 +55,12 @@ def test_the_verdict_gives_the_worst_value_and_its_limit(outcome, values, reason
     )
     verdict = judge_verification(report.metrics, image_type="bias")
     assert (verdict.reason, verdict.advice) == (reason, advice)
+
+
+def test_a_test_exposure_gets_no_grade_but_says_what_it_has_failed():
+    metrics = {"verify_outcome": "fail", "verify_finding": "The flat is faint"}
+    verdict = judge_verification(metrics, image_type="flat", purpose=Purpose.TEST)
+    assert verdict.text == "Cannot tell. Not graded, because its header marks it as a test. The flat is faint."
 
 
 @pytest.mark.parametrize("kind", ["bias", "dark", "flat"])
