@@ -11,6 +11,7 @@ versions of pydantic cannot be trusted to build one that several threads need at
 
 
 _ModelT = TypeVar("_ModelT", bound=BaseModel)
+_ABSENT = object()
 
 
 class Model(BaseModel):
@@ -39,5 +40,7 @@ class FiniteFrozenModel(FrozenModel):
 
 def from_attributes(model: type[_ModelT], source: object, /, **fields: Any) -> _ModelT:
     """Return a model with the given fields. The others are the source's attributes of the same name, if it has them."""
-    shared = (name for name in model.model_fields if name not in fields and hasattr(source, name))
-    return model(**{name: getattr(source, name) for name in shared}, **fields)
+    for name in model.model_fields:
+        if name not in fields and (value := getattr(source, name, _ABSENT)) is not _ABSENT:
+            fields[name] = value
+    return model(**fields)

@@ -208,6 +208,8 @@ class Verdict(FrozenModel):
     @property
     def causes_to_correct(self) -> tuple[Cause, ...]:
         """The reported causes: those that are significant, and those that explain a missed requirement."""
+        if all(cause.is_significant for cause in self.causes):
+            return self.causes
         explanations = [find_explanation(check, self.causes) for check in self.checks if check.judgement.is_miss]
         return tuple(cause for cause in self.causes if cause.is_significant or cause in explanations)
 

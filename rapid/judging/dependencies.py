@@ -2,7 +2,7 @@
 
 import hashlib
 import json
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from pathlib import Path
 
 from payloads.verdict.features.models import CATALOGUE_SYSTEM
@@ -38,17 +38,29 @@ def hash_settings(camera: Camera, requirements: Path | None) -> str:
     return _hash(__version__, _hash_camera(camera), load_requirements(requirements).model_dump_json())
 
 
-def hash_inputs(results: ResultsStore, night: NightKey) -> str:
-    """Return a checksum of a night's own inputs. It shows the changes by roles of version 0.4.0, which set no marks."""
-    camera, run, day_obs = night
-    _, n_summaries, sum_of_versions = results.night_stamp(camera, day_obs=day_obs, run=run)
-    return _hash(
-        n_summaries,
-        sum_of_versions,
-        read_observer_grades(results, camera, day_obs),
-        read_observer_input(results.engine, camera).ignored_by_night.get(day_obs),
-        [limit.id for limit in ObserverLimitStore(results.engine).list_in_force(camera, day_obs)],
-    )
+def hash_inputs(results: ResultsStore, nights: Collection[NightKey]) -> dict[NightKey, str]:
+    """Return a checksum of the own inputs of each of some nights of one camera.
+
+    It shows the changes by roles of version 0.4.0, which set no marks.
+    """
+    if not nights:
+        return {}
+    (camera,) = {night.camera for night in nights}
+    summary_counts = DueStore(results.engine).count_summaries(nights)
+    observer_input = read_observer_input(results.engine, camera)
+    limits = ObserverLimitStore(results.engine)
+
+    checksums = {}
+    for night in nights:
+        ignored = observer_input.ignored_by_night.get(night.day_obs)
+        has_grades = ignored or night.day_obs in observer_input.graded_nights
+        checksums[night] = _hash(
+            *summary_counts.get(night, (0, 0)),
+            read_observer_grades(results, camera, night.day_obs) if has_grades else ({}, {}),
+            ignored,
+            [limit.id for limit in limits.list_in_force(camera, night.day_obs)],
+        )
+    return checksums
 
 
 class Comparisons:

@@ -50,7 +50,7 @@ def store_hindsight(
     """Judge every exposure of a night against all others, and store the verdicts and the grades."""
     store, limits = DueStore(results.engine), load_requirements(requirements)
     marks = store.begin(Stage(night, is_hindsight=True), lease)
-    settings, inputs = hash_settings(camera, requirements), hash_inputs(results, night)
+    settings, inputs = hash_settings(camera, requirements), hash_inputs(results, [night])[night]
     comparisons = Comparisons(results, limits).read(night)
 
     summaries = []

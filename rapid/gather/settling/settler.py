@@ -76,9 +76,10 @@ class Settler:
     def mark_outdated(self, nights: Iterable[NightKey]) -> None:
         """Mark the nights that have changed without a mark, or were settled with other settings than the leader's."""
         settings = hash_settings(self.camera, self.requirements)
-        for night in nights:
-            stamp = self.store.read_stamp(night)
-            if stamp is None or stamp.inputs != hash_inputs(self._results, night):
+        stamps = {night: self.store.read_stamp(night) for night in nights}
+        inputs = hash_inputs(self._results, stamps)
+        for night, stamp in stamps.items():
+            if stamp is None or stamp.inputs != inputs[night]:
                 if not self.store.is_due(night) and stamp == self.store.read_stamp(night):
                     self.store.mark([night], DueWork.FEATURES)
             elif stamp.settings != settings and self.lead():

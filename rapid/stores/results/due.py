@@ -10,6 +10,7 @@ import structlog
 
 from rapid.stores.results.changes_schema import night_change, summary_change
 from rapid.stores.results.due_schema import DueWork, night_due, night_hindsight
+from rapid.stores.results.schema import exposure_summary
 from rapid.stores.results.settling_lease import SettlingLease
 from rapid.stores.results.sql import SqlStore, upsert
 
@@ -17,6 +18,7 @@ log = structlog.get_logger()
 
 _DUE = night_due.c
 _STORED = night_hindsight.c
+_SUMMARY = exposure_summary.c
 _IS_HINDSIGHT = _DUE.work == DueWork.HINDSIGHT.value
 _IS_MARK = _DUE.id == sa.bindparam("mark")
 _MARKED = (
@@ -68,6 +70,18 @@ class HindsightStamp(NamedTuple):
     revision: str
     settings: str
     inputs: str
+
+
+# The totals of a season run these for every night, and building a statement takes longer than executing it.
+_IS_NIGHT = sa.and_(*(_STORED[name] == sa.bindparam(name) for name in NightKey._fields))
+_STAMP = sa.select(*(_STORED[name] for name in HindsightStamp._fields)).where(_IS_NIGHT)
+_DOCUMENTS = {name: sa.select(_STORED[name]).where(_IS_NIGHT) for name in ("grades", "verdicts")}
+_SUMMARY_COUNTS = (
+    sa.select(_SUMMARY.camera, _SUMMARY.run, _SUMMARY.day_obs, sa.func.count(), sa.func.sum(_SUMMARY.version))
+    .where(_SUMMARY.camera.in_(sa.bindparam("cameras", expanding=True)), _SUMMARY.newest)
+    .where(_SUMMARY.day_obs.in_(sa.bindparam("days", expanding=True)))
+    .group_by(_SUMMARY.camera, _SUMMARY.day_obs, _SUMMARY.run)
+)
 
 
 def _match_stage(stage: Stage) -> sa.ColumnElement[bool]:
@@ -177,10 +191,15 @@ class DueStore(SqlStore):
         rows = self._fetch(sa.select(summary_change).filter_by(**night._asdict()))
         return {(row.exposure, row.pipeline): row.n for row in rows}
 
+    def count_summaries(self, nights: Collection[NightKey]) -> dict[NightKey, tuple[int, int]]:
+        """Return the number of newest summaries and the sum of their versions, for those of some nights that have any."""
+        parameters = {"cameras": list({night.camera for night in nights}), "days": [night.day_obs for night in nights]}
+        rows = self._fetch(_SUMMARY_COUNTS, parameters)
+        return {NightKey(camera, run, day_obs): (n, int(versions)) for camera, run, day_obs, n, versions in rows}
+
     def read_stamp(self, night: NightKey) -> HindsightStamp | None:
         """Return the stamp of a night's hindsight; None if none is stored."""
-        query = sa.select(*(_STORED[name] for name in HindsightStamp._fields)).filter_by(**night._asdict())
-        return next((HindsightStamp(*row) for row in self._fetch(query)), None)
+        return next((HindsightStamp(*row) for row in self._fetch(_STAMP, night._asdict())), None)
 
     def read_revisions(self, camera: str, run: str) -> dict[int, str]:
         """Return the id of each night's hindsight."""
@@ -192,7 +211,7 @@ class DueStore(SqlStore):
 
     def read_document(self, night: NightKey, name: Literal["grades", "verdicts"]) -> bytes | None:
         """Return a part of a night's hindsight; None if it is missing or damaged."""
-        rows = self._fetch(sa.select(_STORED[name]).filter_by(**night._asdict()))
+        rows = self._fetch(_DOCUMENTS[name], night._asdict())
         try:
             return zlib.decompress(rows[0][0]) if rows else None
         except zlib.error:

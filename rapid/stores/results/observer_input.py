@@ -41,6 +41,8 @@ class ObserverInput:
     """Exposures that an observer has overridden to Good. Like all overridden ones, they are also in `ignored`."""
     unfit: frozenset[int] = frozenset()
     """The `ignored` exposures to whose stars no others are tied. A grade alone changes no measurement."""
+    graded_nights: frozenset[int] = frozenset()
+    """The nights in whose log an observer has set a grade or a flag."""
 
     @cached_property
     def ignored_by_night(self) -> dict[int, tuple[int, ...]]:
@@ -94,6 +96,7 @@ def _collect_observer_input(engine: sa.Engine, camera: str) -> ObserverInput:
         ignored=left_out.union(overridden, collect_flags(entries)),
         unfit=left_out.union(collect_flags(entries)),
         accepted=frozenset(exposure for exposure in overridden if grades[exposure] is Judgement.GOOD),
+        graded_nights=frozenset(entry.day_obs for entry in entries),
     )
 
 
