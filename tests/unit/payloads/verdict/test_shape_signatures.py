@@ -169,6 +169,7 @@ def test_one_unconfirmed_source_is_no_evidence_of_a_tracking_error():
     verdict = judge_last([make_single_source(0, ellipticity=0.7)])
     assert verdict.reason.startswith("Elongated source: axis ratio 2.38. With so few sources")
     assert not verdict.advice
+    assert not judge_last([make_single_source(index, ellipticity=0.7) for index in range(4)]).advice
 
 
 def test_the_reported_growth_includes_that_from_an_elongation():
