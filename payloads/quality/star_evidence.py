@@ -217,7 +217,7 @@ class StarEvidence:
 
     def _cut_out(
         self, x: float, y: float, radius: int, level: float
-    ) -> tuple[NDArray[np.float32], NDArray[np.float64], NDArray[np.float64]]:
+    ) -> tuple[NDArray[np.float32], NDArray[np.floating], NDArray[np.floating]]:
         """Return the light above a level around a position, and the offsets of its columns and of its rows."""
         column = max(round(x) - radius, 0)
         row = max(round(y) - radius, 0)

@@ -44,7 +44,7 @@ def fit_unfinished_sweeps(
 
     Earlier versions left a sweep so if they processed it in a backlog. Its summaries stay as the observers saw them.
     """
-    fits = {}
+    fits: dict[int, dict[str, Metric]] = {}
     for is_sweep, members in groupby(revised, lambda member: is_in_recognised_sweep(*member)):
         summaries = [summary for summary, _ in members]
         if is_sweep and "best_focus_mm" not in summaries[-1].metrics:
