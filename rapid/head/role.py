@@ -141,6 +141,8 @@ class Head:
                     log.error("part of the head ended", part=name, error=str(error), exc_info=exc_info)
             if failed := [name for name, error in errors.items() if error is not None]:
                 raise StoreError(f"ended with an error: {', '.join(failed)}")
+        except RefusedError as error:  # the leadership was lost during the preparation
+            raise StoreError(error.message) from error
         finally:
             await cancel(*tasks.values())
             await arrivals.close()

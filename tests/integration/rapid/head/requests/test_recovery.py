@@ -1,11 +1,15 @@
 """An accepted request ends in exactly one state, whichever process dies in the meantime."""
 
 import asyncio
+from types import SimpleNamespace
 
 import pytest
 
 from rapid.board.requests.models import RequestState
 from rapid.client import RequestNotDoneError
+from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.head.requests.accept import RequestIntake
+from rapid.head.role import Head
 from tests.integration.rapid.head.requests.conftest import exposure
 from tests.support.waiting import TIMEOUT_S
 
@@ -95,6 +99,33 @@ async def test_an_old_leader_cannot_change_a_request_any_more(stage):
     await stage.become_leader("head-b")
     with pytest.raises(RefusedError):
         await stage.server.open_requests.queue.put(record, lead_token=old)
+
+
+async def test_a_head_that_loses_redis_while_it_restores_the_requests_tries_again(stage, client, monkeypatch):
+    request = await stage.client.request(exposures=[exposure(1)])
+    await stage.kill()
+    client.flushall()
+    restore, stop, n_attempts = RequestIntake.restore, asyncio.Event(), 0
+
+    async def lose_redis_and_restore(intake: RequestIntake) -> None:
+        nonlocal n_attempts
+        n_attempts += 1
+        if n_attempts == 1:
+            client.flushall()
+            await stage.board.acquire_leadership("head-c", ttl_ms=100)
+        await restore(intake)
+        stop.set()
+
+    async def no_arrivals():
+        await asyncio.Event().wait()
+        yield
+
+    monkeypatch.setattr(RequestIntake, "restore", lose_redis_and_restore)
+    source = SimpleNamespace(arrivals=no_arrivals)
+    head = Head("head-b", stage.camera, stage.board, stage.results, source, default_pipeline_registry())
+    await asyncio.wait_for(head.run(stop), TIMEOUT_S)
+    assert n_attempts > 1
+    assert not (await request.record()).state.is_final
 
 
 async def test_a_request_whose_pipeline_was_removed_fails_with_the_reason(stage):
