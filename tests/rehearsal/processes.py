@@ -196,6 +196,7 @@ class Processes(Deployment):
         lost = {name: self._pods.pop(name) for name in self._doomed}
         for pod in lost.values():
             pod.send("kill")
+        for pod in lost.values():
             pod.process.wait(WAIT_S)
         if valkey := lost.get(VALKEY_POD):
             shutil.rmtree(self.folder / VALKEY_POD)
