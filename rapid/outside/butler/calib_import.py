@@ -114,6 +114,9 @@ def _find_dropped(
     The Butler prefers the first collection of a chain, and our registry the latest start of validity. A predecessor with
     an earlier start needs no withdrawal, and still serves the earlier exposures. Nor is a calib withdrawn while its
     successor cannot be imported, or after a person has withdrawn that.
+
+    Without a successor, a calib that a person has imported stays, because it may be from another collection. All stay if
+    the collection is empty, which is more likely a mistake than the observatory's decision.
     """
     selected_series = {(calib.kind, calib.detector.id, calib.physical_filter) for calib in certified}
     current_by_series = {_identify_series(record): record for record in current}
@@ -124,7 +127,8 @@ def _find_dropped(
             continue
         successor = current_by_series.get(_identify_series(record))
         if successor is None:
-            is_dropped = _identify_series(record) not in selected_series
+            is_decertified = bool(selected_series) and _identify_series(record) not in selected_series
+            is_dropped = is_decertified and record.certified_by == AUTHOR
         else:
             is_preferred = (record.valid_from, record.version) > (successor.valid_from, successor.version)
             is_dropped = is_preferred and successor.calib_id in valid_ids

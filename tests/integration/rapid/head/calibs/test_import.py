@@ -151,7 +151,19 @@ def test_the_imported_calibs_follow_the_chain_and_only_new_ones_are_read(observa
     observatory.butler.collections.redefine_chain(chain, ["old"])
     assert (follow(), observatory.levels("bias")) == (1, pytest.approx(gains))
     observatory.butler.collections.redefine_chain(chain, [])
-    assert (follow(), observatory.levels("bias")) == (2, None)
+    assert (follow(), observatory.levels("bias")) == (0, pytest.approx(gains))
+
+
+@pytest.mark.parametrize("is_imported_by_hand", [False, True])
+def test_a_calib_without_a_successor_is_withdrawn_unless_a_person_imported_it(observatory, follow, is_imported_by_hand):
+    observatory.certify("bias", 1.0, collection="old")
+    if is_imported_by_hand:
+        assert observatory.run_import().exit_code == 0
+    observatory.certify("flat", 1.0)
+    follow()
+    observatory.butler.collections.redefine_chain(f"{observatory.camera.name}/calib", ["new"])
+    follow()
+    assert (observatory.levels("bias") is not None) == is_imported_by_hand
 
 
 def test_a_calib_that_a_person_has_rejected_stays_out_and_its_predecessor_serves(observatory, follow):
