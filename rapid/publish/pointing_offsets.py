@@ -78,11 +78,12 @@ class PointingOffsetFiles(ResultsDestination):
 
 
 def _read_table(path: Path) -> dict[str, dict[str, Any]]:
-    """Return the rows of a file by sequence number. A damaged file, which the script cannot read either, has none."""
+    """Return the rows of a file by sequence number. A damaged file, which the script cannot read either, is set aside."""
     try:
         return {seq_num: dict(row) for seq_num, row in json.loads(path.read_bytes()).items()}
     except FileNotFoundError:
         return {}
     except (ValueError, TypeError, AttributeError):
-        log.warning("a damaged file of pointing offsets is replaced", path=str(path))
+        kept_path = path.replace(path.with_suffix(".damaged"))  # It may have another program's columns.
+        log.warning("a damaged file of pointing offsets is set aside", path=str(kept_path))
         return {}

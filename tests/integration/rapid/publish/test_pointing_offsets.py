@@ -49,10 +49,11 @@ def test_the_file_and_rubintvs_table_have_the_header_minus_the_measurement(tmp_p
 
 
 @pytest.mark.parametrize("text", ["", '{"1": {', "[]", '{"1": 7}'])
-def test_a_damaged_file_is_replaced(tmp_path, text):
+def test_a_damaged_file_is_set_aside(tmp_path, text):
     (tmp_path / "dayObs_20261120.json").write_text(text)
     deliver(tmp_path, make_measured(1))
     assert json.loads((tmp_path / "dayObs_20261120.json").read_text()) == {"1": COLUMNS}
+    assert (tmp_path / "dayObs_20261120.damaged").read_text() == text
 
 
 def test_a_folder_that_cannot_be_written_is_an_outage(tmp_path):
