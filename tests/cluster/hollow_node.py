@@ -29,21 +29,19 @@ class HollowNode:
     ----------
     broken
         Images whose pods never get ready.
-    start_s, stop_s
-        Time that a pod takes to get ready, and to end. Only a pod that names a node waits for its end.
 
     Attributes
     ----------
     images
         The image of each pod, by its name, after each change.
+    start_s, stop_s
+        Time that a pod takes to get ready, and to end. Only a pod that names a node waits for its end.
     """
 
-    def __init__(
-        self, plane: ControlPlane, *, broken: Collection[str] = (), start_s: float = 0.0, stop_s: float = 0.0
-    ) -> None:
+    def __init__(self, plane: ControlPlane, *, broken: Collection[str] = ()) -> None:
         self.images: list[dict[str, str]] = [{}]
         self._broken = broken
-        self._start_s, self._stop_s = start_s, stop_s
+        self.start_s = self.stop_s = 0.0
         self._timers: list[threading.Timer] = []
         self._core = client.CoreV1Api(plane.client())
         self._stop = threading.Event()
@@ -89,11 +87,11 @@ class HollowNode:
             # With the uid, as a kubelet does it: the pod's successor has the same name, and may have another image.
             change = {"metadata": {"uid": pod.metadata.uid}, "status": status}
             self._send(
-                self._start_s, partial(self._core.patch_namespaced_pod_status, pod.metadata.name, "rapid", change)
+                self.start_s, partial(self._core.patch_namespaced_pod_status, pod.metadata.name, "rapid", change)
             )
         elif kind == "MODIFIED" and pod.metadata.deletion_grace_period_seconds:
             end = {"gracePeriodSeconds": 0, "preconditions": {"uid": pod.metadata.uid}}
-            self._send(self._stop_s, partial(self._core.delete_namespaced_pod, pod.metadata.name, "rapid", body=end))
+            self._send(self.stop_s, partial(self._core.delete_namespaced_pod, pod.metadata.name, "rapid", body=end))
 
     def _send(self, delay_s: float, request: Callable[[], object]) -> None:
         if delay_s:

@@ -43,28 +43,28 @@ def wait_until_updated(cluster: Cluster) -> None:
 
 def measure_settings_change(folder: Path) -> tuple[int, float]:
     """Return the number of workers, and the time until all of them are ready with a new setting [s]."""
-    with ControlPlane(folder, controllers=CONTROLLERS) as plane:
+    with ControlPlane(folder, controllers=CONTROLLERS) as plane, HollowNode(plane) as node:
         plane.kubectl("create", "namespace", "rapid")
         cluster = Cluster("rapid", plane.client())
-        with HollowNode(plane):
-            apply_workers(plane)
-            wait_until_updated(cluster)
+        apply_workers(plane)
+        wait_until_updated(cluster)
         former_ids = {pod.uid for pod in cluster.pods()}
 
         stop = threading.Event()
         options = {"interval_s": CONTROLLER_INTERVAL_S, "dry_run": False, "stop": stop, "report": print}
         account = Cluster("rapid", plane.client(account="rapid-elastic"))
         controller = threading.Thread(target=watch_pods, args=(account,), kwargs=options)
-        with HollowNode(plane, start_s=START_S, stop_s=STOP_S):
-            start_s = time.monotonic()
-            apply_workers(plane, "--set=settings.RAPID_DRAIN_S=30")
-            stop.wait(STOP_S + START_S)  # the new setting restarts the controller too
-            controller.start()
-            try:
-                wait_until_updated(cluster)
-            finally:
-                stop.set()
-                controller.join()
+        node.start_s, node.stop_s = START_S, STOP_S
+
+        start_s = time.monotonic()
+        apply_workers(plane, "--set=settings.RAPID_DRAIN_S=30")
+        stop.wait(STOP_S + START_S)  # the new setting restarts the controller too
+        controller.start()
+        try:
+            wait_until_updated(cluster)
             elapsed_s = time.monotonic() - start_s
+        finally:
+            stop.set()
+            controller.join()
         assert former_ids.isdisjoint(pod.uid for pod in cluster.pods())
     return len(former_ids), elapsed_s

@@ -35,8 +35,10 @@ def replace_outdated_pods(cluster: Cluster, *, dry_run: bool, report: Callable[[
     RapidError
         Raised if the Kubernetes API does not respond or refuses the request.
     """
-    for group in filter(is_updating, cluster.groups()):
-        outdated = find_outdated_pods(group, cluster.list_stateful_pods())
+    groups = [group for group in cluster.groups() if is_updating(group)]
+    pods = cluster.list_stateful_pods() if groups else []
+    for group in groups:
+        outdated = find_outdated_pods(group, pods)
         n_evicted = 0 if dry_run else _evict_within_budget(cluster, outdated)
         if outdated:
             report(f"{group.name}: evicted {n_evicted} of {pluralize(len(outdated), 'outdated pod')}")
