@@ -3,6 +3,7 @@
 import threading
 from collections.abc import Callable, Collection
 from functools import partial
+from http import HTTPStatus
 
 from kubernetes import client, watch
 
@@ -42,18 +43,13 @@ class HollowNode:
         self.images: list[dict[str, str]] = [{}]
         self._broken = broken
         self.start_s = self.stop_s = 0.0
+        self._added_ids: set[str] = set()
         self._timers: list[threading.Timer] = []
         self._core = client.CoreV1Api(plane.client())
         self._stop = threading.Event()
 
     def __enter__(self) -> "HollowNode":
-        # A watch without a version starts with the pods in any order; continuing from the last would repeat old events.
-        listed = self._core.list_namespaced_pod("rapid")
-        for pod in listed.items:
-            self._on_pod_event("ADDED", pod)
-        self._thread = threading.Thread(
-            target=self._watch_pods, args=(listed.metadata.resource_version,), name="hollow node"
-        )
+        self._thread = threading.Thread(target=self._watch_pods, args=(self._list_pods(),), name="hollow node")
         self._thread.start()
         return self
 
@@ -64,15 +60,28 @@ class HollowNode:
             timer.cancel()
             timer.join()
 
+    def _list_pods(self) -> str:
+        """Handle the present pods; return the version from which to watch."""
+        # A watch without a version starts with the pods in any order; continuing from the last would repeat old events.
+        listed = self._core.list_namespaced_pod("rapid")
+        for pod in listed.items:
+            self._on_pod_event("MODIFIED" if pod.metadata.uid in self._added_ids else "ADDED", pod)
+        return listed.metadata.resource_version
+
     def _watch_pods(self, version: str) -> None:
         while not self._stop.is_set():
             watching = watch.Watch()
             events = watching.stream(
                 self._core.list_namespaced_pod, "rapid", resource_version=version, timeout_seconds=1
             )
-            for event in events:
-                self._on_pod_event(event["type"], event["object"])
-            version = watching.resource_version
+            try:
+                for event in events:
+                    self._on_pod_event(event["type"], event["object"])
+                version = watching.resource_version
+            except client.ApiException as error:
+                if error.status != HTTPStatus.GONE:
+                    raise
+                version = self._list_pods()  # with hundreds of pods, the watch can fall too far behind
 
     def _on_pod_event(self, kind: str, pod: client.V1Pod) -> None:
         images = dict(self.images[-1])
@@ -82,6 +91,7 @@ class HollowNode:
         if images != self.images[-1]:
             self.images.append(images)
         if kind == "ADDED":
+            self._added_ids.add(pod.metadata.uid)
             [container] = pod.spec.containers
             status = broken(container) if container.image in self._broken else READY
             # With the uid, as a kubelet does it: the pod's successor has the same name, and may have another image.
