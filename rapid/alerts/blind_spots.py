@@ -3,7 +3,9 @@
 Without a grade there is no alert on cloud or focus, so silence would pass for a good night.
 """
 
-from payloads.measured import FAILURE_PREFIX
+from payloads.measured import FAILURE_PREFIX, as_finite_float
+from payloads.night.sun import NAUTICAL_TWILIGHT_DEG
+from payloads.verdict.causes import CauseKind
 from payloads.verdict.verdict import SPECTRUM_REASON, Judgement, UnmeasuredCode
 from rapid.stores.results.models import DetectorState, ExposureSummary
 
@@ -33,11 +35,18 @@ def find_blind_spots(summary: ExposureSummary) -> dict[str, str]:
         return spots
     spots |= {GRADE: "", SPECTRUM: ""}
     is_experiment = any(entry.code == UnmeasuredCode.EXPERIMENT for entry in verdict.not_measured)
-    is_expected = is_experiment or verdict.is_in_sweep or summary.pipeline == "spectrum"
+    is_expected = is_experiment or verdict.is_in_sweep or summary.pipeline == "spectrum" or _is_mistyped_flat(summary)
     if verdict.judgement is Judgement.CANNOT_TELL and summary.n_finished and not is_expected:
         is_spectrum = any(entry.why == SPECTRUM_REASON for entry in verdict.not_measured)
         spots[SPECTRUM if is_spectrum else GRADE] = f"{verdict.reason} {_name_overrides(summary)}"
     return spots
+
+
+def _is_mistyped_flat(summary: ExposureSummary) -> bool:
+    """Return whether an exposure looks like a flat, at a time for flats. At night, a lamp may be hiding the stars."""
+    sun_altitude_deg = as_finite_float(summary.metrics.get("sun_altitude_deg"))
+    is_dark = sun_altitude_deg is not None and sun_altitude_deg < NAUTICAL_TWILIGHT_DEG
+    return not is_dark and summary.verdict is not None and summary.verdict.main_cause == CauseKind.LOOKS_LIKE_FLAT
 
 
 def _name_overrides(summary: ExposureSummary) -> str:
