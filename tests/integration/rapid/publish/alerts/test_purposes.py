@@ -5,7 +5,8 @@ import pytest
 from payloads.focal_plane.statistics import focal_plane_metrics
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.header_claims import judge_experiment
-from payloads.verdict.verdict import Cause, Judgement, Verdict
+from payloads.verdict.models import Cause, Evidence
+from payloads.verdict.verdict import Judgement, Verdict
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.integration.rapid.publish.alerts.site import Site
 
@@ -63,7 +64,8 @@ def test_three_ungraded_science_exposures_give_one_alert_with_the_reason_and_the
 
 @pytest.mark.parametrize(("sun_altitude_deg", "severities"), [(-4.0, []), (None, []), (-40.0, ["serious"])])
 def test_flats_that_are_typed_as_science_page_only_at_night(site, sun_altitude_deg, severities):
-    cause = Cause(kind=CauseKind.LOOKS_LIKE_FLAT, text="This looks like a flat", advice="", evidence=())
+    evidence = (Evidence(what="Stars", value=0),)
+    cause = Cause(kind=CauseKind.LOOKS_LIKE_FLAT, text="This looks like a flat", advice="", evidence=evidence)
     for _ in range(4):
         site.expose(UNGRADED.model_copy(update={"causes": (cause,)}), metrics={"sun_altitude_deg": sun_altitude_deg})
     assert list_severities(site) == severities
