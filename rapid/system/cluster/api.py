@@ -49,6 +49,10 @@ class EvictionBlockedError(RefusedError):
     retry = Retry.LATER
 
 
+class PodReplacedError(RefusedError):
+    """The name of a pod now belongs to its successor."""
+
+
 class Cluster:
     """The pods of the roles in one namespace.
 
@@ -207,8 +211,10 @@ class Cluster:
         ------
         EvictionBlockedError
             Raised, without another attempt, if the budget does not allow it now.
+        PodReplacedError
+            Raised, without another attempt, if the name now belongs to another pod.
         RefusedError
-            Raised if the name now belongs to another pod, or if the eviction is not authorized.
+            Raised if the eviction is not authorized.
         """
         body = client.V1Eviction(
             metadata=client.V1ObjectMeta(name=pod.name, namespace=self.namespace),
@@ -237,6 +243,8 @@ class Cluster:
                 status = int(error.status or 0)
                 if is_eviction and status == TOO_MANY_REQUESTS:
                     raise EvictionBlockedError(_read_error_message(error)) from error
+                if is_eviction and status == CONFLICT and "UID" in _read_error_message(error):
+                    raise PodReplacedError(_read_error_message(error)) from error
                 if is_last or not (status in {CONFLICT, TOO_MANY_REQUESTS} or status >= 500):
                     raise _translate_error(error, self.namespace) from error
                 retry_after_s = _read_retry_after(error)

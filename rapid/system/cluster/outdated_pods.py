@@ -7,7 +7,7 @@ pod is created again from the newest template. A version that does not become re
 from collections.abc import Callable, Iterable
 
 from rapid.base.text.plurals import pluralize
-from rapid.system.cluster.api import Cluster, EvictionBlockedError
+from rapid.system.cluster.api import Cluster, EvictionBlockedError, PodReplacedError
 from rapid.system.cluster.models import Pod, Workload
 
 
@@ -46,9 +46,13 @@ def replace_outdated_pods(cluster: Cluster, *, dry_run: bool, report: Callable[[
 
 def _evict_within_budget(cluster: Cluster, pods: list[Pod]) -> int:
     """Evict pods in order until the budget refuses one; return their number."""
-    for n_evicted, pod in enumerate(pods):
+    n_evicted = 0
+    for pod in pods:
         try:
             cluster.evict(pod)
         except EvictionBlockedError:
-            return n_evicted
-    return len(pods)
+            break
+        except PodReplacedError:  # The StatefulSet replaces pods too.
+            continue
+        n_evicted += 1
+    return n_evicted

@@ -15,7 +15,7 @@ from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.cli.cluster import cluster_app
 from rapid.errors import NotFoundError, RapidError, RefusedError, StoreError
 from rapid.system.camera import load_and_register_camera
-from rapid.system.cluster.api import Cluster, EvictionBlockedError
+from rapid.system.cluster.api import Cluster, EvictionBlockedError, PodReplacedError
 from rapid.system.cluster.canary_comparison import Comparison
 from rapid.system.cluster.elastic import ScalingPolicy
 from rapid.system.cluster.outdated_pods import replace_outdated_pods
@@ -368,7 +368,7 @@ def test_a_drain_continues_as_soon_as_the_budget_allows_it(
     assert sorted(text for text in messages if "is evicted" in text) == [f"{pod.name} is evicted" for pod in pods]
     wait_until_settled(cluster, NAME, timeout_s=TIMEOUT_S)
     set_budget(plane, 3)
-    with pytest.raises(RefusedError, match="UID"):  # another pod has the name now
+    with pytest.raises(PodReplacedError, match="UID"):
         cluster.evict(pods[0])
 
 
