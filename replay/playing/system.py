@@ -55,7 +55,7 @@ from replay.recording.incident import describe_replayed_incident
 from replay.recording.models import NightSystem, Recording
 from replay.recording.outcome import read_outcome
 from replay.recording.settings_of_night import use_night_pipelines
-from replay.recording.shown_results import add_shown_results
+from replay.recording.shown_results import add_shown_results, lacks_live_alerts
 
 MAX_EXPOSURES_IN_PROGRESS = 3
 """Maximum number of exposures in progress when a night is played as fast as possible."""
@@ -71,6 +71,9 @@ START_TIMEOUT_S = 300.0
 """Timeout for the start of the system [s]. On a busy machine, a worker needs minutes to compile its Numba kernels."""
 
 MAX_BROKER_OUTAGE_S = 60.0
+
+ALERT_TIMEOUT_S = 60.0
+"""Time after the last verdict within which the head must have raised an alert that the night calls for [s]."""
 
 DATA_LOSS_WINDOW_MS = 10_000
 """Period for which the broker may have lost data in a power cut, including its downtime."""
@@ -348,6 +351,7 @@ class ReplaySystem:
             self.results, self.camera.name, delivered.raws, last_raw_s=delivered.last_raw_s
         )
         state_checker = self.state_checker(delivered)
+        has_faults = any(isinstance(event, FaultEvent) for event in recording.events)
         violations = check_invariants(
             camera=self.camera.name,
             state_checker=state_checker,
@@ -355,7 +359,7 @@ class ReplaySystem:
             results=self.results,
             history=self.history,
             redis_url=self.supervisor.redis_url,
-            has_faults=any(isinstance(event, FaultEvent) for event in recording.events),
+            has_faults=has_faults,
             data_loss_window_ms=DATA_LOSS_WINDOW_MS if any(is_power_cut(event) for event in recording.events) else 0,
             plots_until_s=self._wait_for_plots(state_checker),
             requirements=self.settings.requirements,
@@ -378,7 +382,17 @@ class ReplaySystem:
             result = result.with_manifest(incident=replayed.model_dump())
         result.results, result.summaries = tables, summaries
         result.events = [_with_answer(event, requests) for event in recording.events]
-        return add_shown_results(result, self.results, self.settings)
+        result = add_shown_results(result, self.results, self.settings)
+        return result if has_faults else self._confirm_alerts(result)
+
+    def _confirm_alerts(self, night: Recording) -> Recording:
+        """Return a night without the alerts that its rules call for, if the head has not raised a single one."""
+        is_raised = self._wait(
+            lambda: not lacks_live_alerts(night, self.results, self.settings), timeout_s=ALERT_TIMEOUT_S
+        )
+        if is_raised or night.outcome is None:
+            return night
+        return replace(night, outcome=night.outcome.model_copy(update={"alerts": []}))
 
 
 def _with_answer(event: NightEvent, requests: Mapping[str, RequestRecord]) -> NightEvent:

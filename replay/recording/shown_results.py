@@ -7,6 +7,7 @@ import re
 import zlib
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import fields, replace
+from datetime import UTC, datetime
 from typing import Any
 
 import numpy as np
@@ -20,6 +21,7 @@ from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.errors import NotFoundError
 from rapid.judging.verdicts import judge_stored_night
 from rapid.reports.thumbnails import thumbnail
+from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.models import DetectorResult, ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore, open_results
@@ -140,7 +142,7 @@ def _summarise_column(name: str, cells: Sequence[Any]) -> Iterator[tuple[str, Sc
 def _list_alerts(summaries: Sequence[ExposureSummary], camera: Camera, settings: RoleSettings) -> Iterator[str]:
     """Yield the alerts that the exposures raise when they come in order, at the times in their headers.
 
-    The stored alerts depend on the speed of the night, and old data raise none.
+    The stored alerts depend on the speed of the night, and on the age of its data.
     """
     rules = read_alerts(settings).alerts
     stamp_fields = {field.name for field in fields(ArrivalStamp)}
@@ -162,6 +164,15 @@ def _list_alerts(summaries: Sequence[ExposureSummary], camera: Camera, settings:
                 yield f"{rule.name} ({rule.severity}) fires at exposure {alert.exposure_id}, {end}"
             for alert in trials[rule.name].rises:
                 yield f"{rule.name} ({rule.severity}) raises the severity at exposure {alert.exposure_id}"
+
+
+def lacks_live_alerts(recording: Recording, results: ResultsStore, settings: RoleSettings) -> bool:
+    """Return whether a night's exposures call for alerts, but the running system has raised none for any of them."""
+    rule_names = {rule.name for rule in read_alerts(settings).alerts if rule.formula is not None}
+    if recording.outcome is None or not any(alert.split()[0] in rule_names for alert in recording.outcome.alerts):
+        return False
+    raised = AlertStore(results.engine).latest(recording.camera().name, since=datetime.fromtimestamp(0, UTC))
+    return not any(alert.problem.rule in rule_names for alert in raised)
 
 
 def _describe_calibs(results: ResultsStore, camera: Camera, exposures: Collection[int]) -> dict[str, str]:

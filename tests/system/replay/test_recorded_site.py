@@ -94,6 +94,14 @@ def test_unchanged_code_gives_the_recorded_results(recordings, tmp_path, monkeyp
     assert [event.answer["is_complete"] for event in night.events if event.kind == "request"] == [True]
 
 
+def test_a_head_that_raises_no_alert_fails_the_check(recordings, tmp_path, monkeypatch):
+    monkeypatch.setattr("replay.playing.system.ALERT_TIMEOUT_S", 0.0)
+    monkeypatch.setattr("rapid.stores.alerts.store.AlertStore.latest", lambda *_, **__: [])
+    played = play_night(tmp_path / "replay", monkeypatch, recording=recordings / "night")
+    with pytest.raises(AssertionError, match=r"missing.*bad_exposure"):
+        played.assert_matches()
+
+
 def test_other_limits_are_reported_with_pictures_and_can_be_accepted(recordings, tmp_path, monkeypatch, pytestconfig):
     (tmp_path / "limits.yaml").write_text("requirements: [{require: fwhm, limit: 0.2}]")
     night = shutil.copytree(recordings / "night", tmp_path / "night")
