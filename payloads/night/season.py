@@ -19,6 +19,9 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.target_names import normalise_target
 
+MIN_POINTING_TOLERANCE_ARCSEC = 60.0
+"""Offset below which headers never show two fields. A mount's reported position drifts even while it is guided."""
+
 DEPTH_QUANTITIES = frozenset({LimitedQuantity.TRANSPARENCY, LimitedQuantity.SKY, LimitedQuantity.EFFECTIVE_TIME})
 """The quantities whose loss a weight makes up for."""
 
@@ -126,7 +129,8 @@ def grade_exposures(
 
 def _find_pointing_tolerance_deg(camera: Camera) -> float:
     x_min, x_max, y_min, y_max = extent_mm(camera)
-    return SAME_FIELD_FRACTION * min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm / 3600.0
+    side_arcsec = min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm
+    return max(SAME_FIELD_FRACTION * side_arcsec, MIN_POINTING_TOLERANCE_ARCSEC) / 3600.0
 
 
 def _is_only_fainter(exposure: NightExposure, reported: ReportedExposure) -> bool:

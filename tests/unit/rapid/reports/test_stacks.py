@@ -70,6 +70,14 @@ def test_what_is_merged_or_kept_apart_is_named(keeper, first, second, folders, n
     assert [note in text for text in describe_stacks(plan, lights, names)] == [True] * bool(note)
 
 
+def test_a_drift_of_the_reported_position_does_not_split_a_small_field(data, monkeypatch):
+    monkeypatch.setattr("payloads.night.season.SAME_FIELD_FRACTION", 1e-6)
+    with contextlib.closing(open_results(str(data / "results.sqlite"))) as results:
+        exposure = graded_exposures(results, CAMERA, FIRST)[0]
+    positions = [{"exposure_id": n, "ra_deg": 10.0, "dec_deg": 30.0 + 7.0 * n / 3600.0} for n in (1, 2)]
+    assert len(plan_stacks([exposure.model_copy(update=position) for position in positions]).choose_lights()) == 1
+
+
 @pytest.mark.parametrize("line", ["night keep --target M13 --target=M92", "judge raws --link a --link b"])
 def test_an_option_with_one_value_is_refused_twice(line):
     result = CliRunner().invoke(app, line.split())
