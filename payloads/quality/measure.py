@@ -20,7 +20,7 @@ from payloads.quality.sky import (
 from payloads.quality.source_search import search_sources
 from payloads.quality.spikes import is_narrow, repair_warm_pixels
 from payloads.quality.star_evidence import MAX_ROUGH_STAR_PX, MIN_LOCUS_STARS, StarEvidence
-from payloads.quality.star_search import StarSearch
+from payloads.quality.star_search import MIN_SIGMA_PX, StarSearch
 from payloads.quality.stars import MIN_NARROW_SIZE, UNDERSAMPLED_PX, Stars, measure_moments
 from payloads.quantiles import median
 from payloads.small_blocks import SmallBlocks
@@ -207,6 +207,7 @@ def measure_quality(
         n_max_stars=settings.n_max_stars,
         evidence=StarEvidence(image, sky, sources, gain, pixel_scale_arcsec if has_pixel_scale else None),
         min_sigma_px=UNDERSAMPLED_PX if has_many_spikes else 0.0,
+        min_minor_px=max(MIN_SIGMA_PX, morphology.cosmic_ray_px),
     )
     stars, stamp_half_px = search.run(morphology)
     # Strips need no repair: if they have too few stars, the payload measures the full image instead.

@@ -38,6 +38,8 @@ class Morphology:
     ----------
     major_px, minor_px
         Standard deviations of a typical bright source along its axes; 0 without one.
+    cosmic_ray_px
+        Standard deviation along the shorter axis below which a source is a cosmic ray; 0 if that is not known.
     planet
         The source that is a planet, if there is one. It counts for none of the other attributes.
     ring_footprints
@@ -48,6 +50,7 @@ class Morphology:
     trails: Trails = field(default_factory=Trails)
     major_px: float = 0.0
     minor_px: float = 0.0
+    cosmic_ray_px: float = 0.0
     planet: Footprint | None = field(default=None, compare=False, repr=False)
     ring_footprints: tuple[Footprint, ...] = field(default=(), compare=False, repr=False)
 
@@ -124,7 +127,7 @@ def _classify(
         return morphology
     # Blends, galaxies and nebulae are larger than stars, so the 40th percentile of the sizes is used, not the median.
     typical = sorted(stars, key=lambda footprint: footprint.sigma_px)[2 * len(stars) // 5]
-    return replace(morphology, major_px=typical.major_px, minor_px=typical.minor_px)
+    return replace(morphology, major_px=typical.major_px, minor_px=typical.minor_px, cosmic_ray_px=cosmic_ray_px)
 
 
 def measure_morphology(
