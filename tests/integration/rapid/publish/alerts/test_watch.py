@@ -184,7 +184,7 @@ async def test_lost_notifications_raise_an_alert_until_they_arrive_again(night):
     for seq_num in (1, 2):
         buckets[1].unannounced.add_listed(raw_name(seq_num), time.monotonic() - MAX_DELAY_S)
     async with night.head(buckets=buckets):
-        text = (await night.wait_for_alert("lost_notifications")).trouble.text
+        text = (await night.wait_for_alert("lost_notifications")).problem.text
         assert text.startswith("Notifications of new raws in corners do not arrive.")
         buckets[1].unannounced.add_announced([raw_name(3)], time.monotonic() + RECOVERY_S)
         await night.wait_for_alert("lost_notifications", "resolve")
@@ -325,7 +325,7 @@ async def test_a_loss_of_the_data_in_redis_is_reported_for_a_while(night):
     await night.board.connection.run(flush())
     await backup.restore()
     async with night.head(control_backup=backup):
-        assert "has lost its data" in (await night.wait_for_alert("board_lost_data")).trouble.text
+        assert "has lost its data" in (await night.wait_for_alert("board_lost_data")).problem.text
         backup.restored_at -= timedelta(hours=1)
         await night.wait_for_alert("board_lost_data", "resolve")
 
