@@ -226,8 +226,8 @@ def test_the_old_nights_in_the_buckets_are_left_alone(summit):
 def test_the_comparison_reads_the_filled_columns_of_the_real_server(summit):
     reader = ConsDBReader(summit.observatory.consdb.url, CAMERA.lower())
     filled = reader.list_filled_columns(summit.observatory.day_obs, [1, 2])
-    assert "ccdvisit1_quicklook.zero_point" in filled
-    assert "ccdvisit1_quicklook.psf_area" not in filled
+    assert filled >= {"ccdvisit1_quicklook.zero_point", "ccdvisit1_quicklook.psf_area"}
+    assert "ccdvisit1_quicklook.max_dist_to_nearest_psf" not in filled
 
 
 def test_rubintv_shows_the_newest_exposure_and_steers(summit, rubintv):
