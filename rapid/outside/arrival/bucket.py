@@ -6,24 +6,17 @@ seconds. A *sidecar* is the file ``*_expectedSensors.json``, which lists the det
 """
 
 import asyncio
-import contextlib
 import functools
-import math
 import threading
-import time
-from collections import OrderedDict, deque
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import UTC
-from typing import Any
 
 import structlog
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
-from rapid.definitions.exposure.naming import is_expected_sensors
 from rapid.errors import NotFoundError, RawError, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.bucket_listing import (
@@ -33,12 +26,12 @@ from rapid.outside.arrival.bucket_listing import (
     list_folder,
     list_newest_objects,
 )
+from rapid.outside.arrival.bucket_watcher import POLL_S, BucketWatcher, InspectedObject
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner
-from rapid.outside.arrival.listing_cost import ListingDurationEstimator
 from rapid.outside.arrival.lost_notifications import UnannouncedRaws
 from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
-from rapid.outside.arrival.notification import EventOrderFilter, NotificationReceipt, ObjectCreated, parse_notification
+from rapid.outside.arrival.notification import NotificationReceipt, ObjectCreated, parse_notification
 from rapid.outside.arrival.range_reader import (
     RangedBytes,
     read_header_from_ends,
@@ -61,43 +54,8 @@ from rapid.stores.products.s3 import (
 
 log = structlog.get_logger()
 
-POLL_S = 2.0
-"""Time between listings while no notifications arrive [s]."""
-
 NEWEST_LISTINGS_PER_INTERVAL = 4
 """Number of listings of the newest exposures between two full listings. They show soon when notifications stop."""
-
-LISTING_PAUSE_FACTOR = 5
-"""Minimum pause after a full listing, as a multiple of its duration. A night of 200 000 objects takes seconds to list."""
-
-RETRY_S = 2.0
-"""Delay before an unreadable object is retried [s]."""
-
-MAX_REMEMBERED_KEYS = 1_500_000
-"""Maximum number of object keys remembered as inspected, which listings skip (130 bytes each; eight nights of LSSTCam)."""
-
-MAX_WAIT_S = 3600.0
-"""Maximum time for which the bucket watcher sleeps when no listing or retry is due [s]."""
-
-MAX_NOTIFIED_OBJECTS = 20_000
-"""Maximum number of objects from notifications that wait to be read, which is a hundred exposures of LSSTCam."""
-
-CHUNK_SIZE = 500
-"""Number of objects taken from a listing at once."""
-
-N_THREADS = 16
-"""Number of objects read in parallel. Reading the headers of one object takes up to twenty short requests."""
-
-
-@dataclass(frozen=True)
-class _InspectedObject:
-    """The result of reading an object: a raw's header, a sidecar's detector names, an error, or "already processed"."""
-
-    entry: ListedObject
-    header: RawHeader | None = None
-    sensors: frozenset[str] | None = None
-    problem: RawError | None = None
-    is_done: bool = False
 
 
 class BucketSource:
@@ -159,7 +117,7 @@ class BucketSource:
         self._numbers_lock = threading.Lock()
         self._shared_headers = SharedHeaders(camera) if camera and shares_headers and not is_foreign else None
         self._filter = ArrivalFilter()
-        self._watcher: _BucketWatcher | None = None
+        self._watcher: BucketWatcher | None = None
         self._lock = threading.Lock()
         self.has_notifications = False
         self.unannounced = UnannouncedRaws()
@@ -171,7 +129,7 @@ class BucketSource:
         """
         self._filter = ArrivalFilter()
         self.unannounced = UnannouncedRaws()
-        watcher = _BucketWatcher(self, asyncio.get_running_loop())
+        watcher = BucketWatcher(self, asyncio.get_running_loop())
         with self._lock:
             self._watcher = watcher
         try:
@@ -223,7 +181,7 @@ class BucketSource:
         # With a fingerprint, listings would number the raws of one second, which this source does not do.
         return (raw if raw.has_stand_in_id else replace(raw, fingerprint=None)).select_by_uri(uri)
 
-    def inspect(self, entry: ListedObject, *, may_share: bool = False) -> _InspectedObject:
+    def inspect(self, entry: ListedObject, *, may_share: bool = False) -> InspectedObject:
         """Read the headers of a raw, or the content of a sidecar. A listed raw that is already processed is not read.
 
         With ``may_share``, a raw may get the header of its exposure instead.
@@ -239,7 +197,7 @@ class BucketSource:
         kind = classify_file(entry.key, self._camera)
         is_listed_raw = entry.is_listed and kind is FileKind.RAW
         if is_listed_raw and self._is_done and self._is_done(RawVersion(uri, entry.size_bytes or 0, entry.etag)):
-            return _InspectedObject(entry, is_done=True)
+            return InspectedObject(entry, is_done=True)
         try:
             if entry.size_bytes is None or not entry.etag:
                 entry = self._head_object(entry.key)
@@ -252,7 +210,7 @@ class BucketSource:
             raise as_rapid_error(error, kind="raw", key=entry.key) from error
         return inspected_object
 
-    def inspect_arrival(self, entry: ListedObject) -> _InspectedObject:
+    def inspect_arrival(self, entry: ListedObject) -> InspectedObject:
         """Return the result of `inspect`, with a stack as a problem if its sub-frames are in the bucket too."""
         inspected = self.inspect(entry, may_share=True)
         lister = functools.partial(list_folder, self.location)
@@ -273,7 +231,7 @@ class BucketSource:
             raise NotS3Error(reason="no size")
         return ListedObject(key, size_bytes, str(response.get("ETag", "")).strip('"'))
 
-    def _read(self, entry: ListedObject, kind: FileKind, uri: str, *, may_share: bool = False) -> _InspectedObject:
+    def _read(self, entry: ListedObject, kind: FileKind, uri: str, *, may_share: bool = False) -> InspectedObject:
         header, sensors, read_error = None, None, None
         data = RangedBytes(entry.size_bytes or 0, functools.partial(self._fetch, entry.key), ahead=64 * 1024)
         try:
@@ -293,7 +251,7 @@ class BucketSource:
                 sensors = read_sidecar(data)
         except RawError as error:
             read_error = error
-        return _InspectedObject(entry, header, sensors, read_error)
+        return InspectedObject(entry, header, sensors, read_error)
 
     def _number_by_upload_time(self, key: str, camera: Camera) -> tuple[int, int]:
         response = client_for(self.location).head_object(Bucket=self.location.bucket, Key=key)
@@ -302,7 +260,7 @@ class BucketSource:
     def _fetch(self, key: str, offset: int, length: int) -> bytes:
         return fetch_object(self.location, key, offset=offset, length=length)
 
-    def _make_arrivals(self, inspected_object: _InspectedObject) -> list[Arrival]:
+    def _make_arrivals(self, inspected_object: InspectedObject) -> list[Arrival]:
         uri, size = self.location.uri(inspected_object.entry.key), inspected_object.entry.size_bytes or 0
         if inspected_object.is_done:
             return []
@@ -343,211 +301,6 @@ class BucketSource:
         """Time between two listings of the newest exposures [s]."""
         interval_s = self.full_listing_interval_s
         return max(interval_s / NEWEST_LISTINGS_PER_INTERVAL, min(POLL_S, interval_s))
-
-
-class _BucketWatcher:
-    """The state of one call of `BucketSource.arrivals`: queued objects, listings and retries. Bound to one event loop."""
-
-    def __init__(self, source: BucketSource, loop: asyncio.AbstractEventLoop) -> None:
-        self._source = source
-        self._loop = loop
-        self._pool = ThreadPoolExecutor(N_THREADS, thread_name_prefix="look")
-        self._sequencers = EventOrderFilter()
-        self._notified_objects: OrderedDict[str, ListedObject] = OrderedDict()
-        self._listed_objects: deque[ListedObject] = deque()
-        self._retry_due_s: dict[str, float] = {}
-        self._inspected_etag_hashes: dict[int, int] = {}
-        self._inspections: dict[asyncio.Future[_InspectedObject | None], str] = {}
-        self._full_listing: Iterator[ListedObject] | None = None
-        self._listing_chunk: asyncio.Future[list[ListedObject]] | None = None
-        self._newest_listing: asyncio.Future[list[ListedObject]] | None = None
-        self._listing_duration_s = 0.0
-        self._listing_cost = ListingDurationEstimator()
-        self._next_full_listing_s = 0.0
-        self._next_newest_listing_s = time.monotonic() + source.newest_listing_interval_s
-        self._has_listed_all = False
-        self._wake = asyncio.Event()
-
-    def add_from_thread(self, created: list[ObjectCreated]) -> None:
-        """Queue the objects of a notification for inspection. It may be called from any thread."""
-        with contextlib.suppress(RuntimeError):  # the loop has ended
-            self._loop.call_soon_threadsafe(self._add_created, created)
-
-    def _add_created(self, created: list[ObjectCreated]) -> None:
-        n_free = max(MAX_NOTIFIED_OBJECTS - len(self._notified_objects) - len(self._retry_due_s), 0)
-        if len(created) > n_free:
-            log.warning(
-                "too many announced objects are waiting; listings will find the others", limit=MAX_NOTIFIED_OBJECTS
-            )
-            self._list_soon()
-        self._source.unannounced.add_announced([event.key for event in created], time.monotonic())
-        for event in created[:n_free]:
-            if self._sequencers.admit(event):
-                self._notified_objects[event.key] = ListedObject(event.key, event.size_bytes, event.etag)
-        self._wake.set()
-
-    def _list_soon(self) -> None:
-        soon_s = time.monotonic() + POLL_S
-        self._next_newest_listing_s = min(self._next_newest_listing_s, soon_s)
-        self._next_full_listing_s = min(self._next_full_listing_s, soon_s)
-
-    def _note_unannounced(self, listed_objects: list[ListedObject]) -> None:
-        """Record the new raws of a listing that a notification should have named, and list again soon if there are any."""
-        if not (self._source.has_notifications and self._has_listed_all):
-            return  # They may be older than the first notification.
-        known_keys = {*self._notified_objects, *self._inspections.values()}
-        for entry in listed_objects:
-            if entry.key not in known_keys and self._is_new(entry) and not is_expected_sensors(entry.key):
-                self._source.unannounced.add_listed(entry.key, time.monotonic())
-                self._list_soon()
-
-    async def next_inspected(self) -> list[_InspectedObject]:
-        """Wait until a read or listing ends or is due, and return the newly inspected objects. The list may be empty."""
-        now_s = time.monotonic()
-        if (
-            self._listing_chunk is None
-            and not self._listed_objects
-            and (self._full_listing is not None or now_s >= self._next_full_listing_s)
-        ):
-            self._listing_chunk = self._loop.run_in_executor(self._pool, self._list_next_chunk)
-        if self._newest_listing is None and now_s >= self._next_newest_listing_s:
-            self._next_newest_listing_s = now_s + self._source.newest_listing_interval_s
-            self._newest_listing = self._loop.run_in_executor(self._pool, self._source.list_newest)
-        for key in [key for key, due_s in self._retry_due_s.items() if due_s <= now_s]:
-            del self._retry_due_s[key]
-            self._notified_objects.setdefault(key, ListedObject(key))
-        self._start_inspections()
-        wake = asyncio.ensure_future(self._wake.wait())
-        futures: set[asyncio.Future[Any]] = {wake, *self._inspections}
-        futures |= {listing for listing in (self._listing_chunk, self._newest_listing) if listing is not None}
-        due_s = min(
-            [
-                self._next_full_listing_s if self._listing_chunk is None and self._full_listing is None else math.inf,
-                self._next_newest_listing_s if self._newest_listing is None else math.inf,
-                now_s + MAX_WAIT_S,
-                *self._retry_due_s.values(),
-            ]
-        )
-        try:
-            await asyncio.wait(futures, timeout=max(0.0, due_s - time.monotonic()), return_when=asyncio.FIRST_COMPLETED)
-        finally:
-            wake.cancel()
-        self._wake.clear()
-        self._collect_listings()
-        return self._collect_inspections()
-
-    def _list_next_chunk(self) -> list[ListedObject]:
-        """Return the next `CHUNK_SIZE` new objects of the full listing, or fewer at its end. This runs in a thread."""
-        begin_s = time.monotonic()
-        if self._full_listing is None:
-            self._full_listing, self._listing_duration_s = self._source.list_all(), 0.0
-        new_objects: list[ListedObject] = []
-        try:
-            for listed_object in self._full_listing:
-                if self._is_new(listed_object):
-                    new_objects.append(listed_object)
-                    if len(new_objects) >= CHUNK_SIZE:
-                        return new_objects
-            self._full_listing = None
-            return new_objects
-        except BaseException:
-            self._full_listing = None
-            raise
-        finally:
-            self._listing_duration_s += time.monotonic() - begin_s
-
-    def _is_new(self, entry: ListedObject) -> bool:
-        return (
-            self._inspected_etag_hashes.get(hash(entry.key)) != hash(entry.etag) and entry.key not in self._retry_due_s
-        )
-
-    def _start_inspections(self) -> None:
-        active_keys = set(self._inspections.values())
-        while len(self._inspections) < N_THREADS - 2:  # two threads are reserved for listings
-            listed_object = self._next_object(active_keys)
-            if listed_object is None:
-                return
-            active_keys.add(listed_object.key)
-            self._inspections[self._loop.run_in_executor(self._pool, self._inspect_if_present, listed_object)] = (
-                listed_object.key
-            )
-
-    def _next_object(self, active_keys: set[str]) -> ListedObject | None:
-        # After a burst of notifications, read the newest object first, so that a new exposure does not wait for the backlog.
-        is_burst = len(self._notified_objects) > CHUNK_SIZE
-        announced = reversed(self._notified_objects) if is_burst else iter(self._notified_objects)
-        if (key := next((key for key in announced if key not in active_keys), None)) is not None:
-            return self._notified_objects.pop(key)
-        while self._listed_objects:
-            listed_object = self._listed_objects.popleft()
-            if listed_object.key not in active_keys and self._is_new(listed_object):
-                return listed_object
-        return None
-
-    def _inspect_if_present(self, entry: ListedObject) -> _InspectedObject | None:
-        try:
-            return self._source.inspect_arrival(entry)
-        except NotFoundError:
-            return None  # deleted meanwhile
-
-    def _collect_inspections(self) -> list[_InspectedObject]:
-        inspected_objects: list[_InspectedObject] = []
-        for future in [future for future in self._inspections if future.done()]:
-            key = self._inspections.pop(future)
-            try:
-                inspected = future.result()
-            except StoreError as error:
-                log.warning("object cannot be read, will try again", key=key, error=error.message)
-                self._retry_due_s[key] = time.monotonic() + RETRY_S
-                # During an outage, notifications may have been lost too.
-                self._next_full_listing_s = min(self._next_full_listing_s, time.monotonic() + RETRY_S)
-                continue
-            if inspected is None or (inspected.entry.etag and not self._is_new(inspected.entry)):
-                continue
-            self._inspected_etag_hashes[hash(key)] = hash(inspected.entry.etag)
-            while len(self._inspected_etag_hashes) > MAX_REMEMBERED_KEYS:
-                del self._inspected_etag_hashes[next(iter(self._inspected_etag_hashes))]
-            inspected_objects.append(inspected)
-        return inspected_objects
-
-    def _collect_listings(self) -> None:
-        now_s = time.monotonic()
-        if self._newest_listing is not None and self._newest_listing.done():
-            newest_listing, self._newest_listing = self._newest_listing, None
-            with contextlib.suppress(StoreError, NotFoundError):  # the full listing reports the problem
-                queued_keys = {listed_object.key for listed_object in self._listed_objects}
-                new_objects = [
-                    listed_object
-                    for listed_object in newest_listing.result()
-                    if self._is_new(listed_object) and listed_object.key not in queued_keys
-                ]
-                self._note_unannounced(new_objects)
-                self._listed_objects.extendleft(reversed(new_objects))
-        if self._listing_chunk is not None and self._listing_chunk.done():
-            chunk, self._listing_chunk = self._listing_chunk, None
-            try:
-                new_objects = chunk.result()
-            except (StoreError, NotFoundError) as error:
-                log.error("bucket cannot be listed, will try again", error=error.message)
-                self._next_full_listing_s = now_s + RETRY_S
-                return
-            self._note_unannounced(new_objects)
-            self._listed_objects.extend(new_objects)
-            if self._full_listing is None:
-                self._has_listed_all = True
-                cost_s = self._listing_cost.record_and_estimate_s(duration_s=self._listing_duration_s)
-                self._next_full_listing_s = now_s + max(
-                    self._source.full_listing_interval_s, LISTING_PAUSE_FACTOR * cost_s
-                )
-
-    async def stop(self) -> None:
-        """Stop the watcher; unfinished reads are dropped."""
-        for future in self._inspections:
-            future.cancel()
-        for listing in (self._listing_chunk, self._newest_listing):
-            if listing is not None:
-                listing.cancel()
-        self._pool.shutdown(wait=False, cancel_futures=True)
 
 
 def notify_buckets(

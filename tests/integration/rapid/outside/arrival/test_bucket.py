@@ -113,6 +113,7 @@ async def test_without_notifications_a_listing_finds_new_raws(bucket, watch, lss
 async def test_once_a_listing_finds_an_unannounced_raw_listings_are_frequent(bucket, watch, lsstcam, monkeypatch):
     # Only the newest exposures are listed soon. Unless that shows the loss, an older exposure is found after ten minutes.
     monkeypatch.setattr("rapid.outside.arrival.bucket.POLL_S", 0.1)
+    monkeypatch.setattr("rapid.outside.arrival.bucket_watcher.POLL_S", 0.1)
     monkeypatch.setattr("rapid.outside.arrival.bucket.NEWEST_LISTINGS_PER_INTERVAL", 6000)
     bucket.put_raw(1)
     source = BucketSource(parse_store_url(bucket.url), camera=lsstcam, full_listing_interval_s=600.0)
@@ -262,7 +263,8 @@ async def test_only_keys_below_the_prefix_are_watched(bucket, watch, lsstcam):
 
 async def test_an_outage_of_the_server_loses_nothing(watch, lsstcam, monkeypatch):
     monkeypatch.setattr("rapid.outside.arrival.bucket.POLL_S", 0.3)
-    monkeypatch.setattr("rapid.outside.arrival.bucket.RETRY_S", 0.3)
+    monkeypatch.setattr("rapid.outside.arrival.bucket_watcher.POLL_S", 0.3)
+    monkeypatch.setattr("rapid.outside.arrival.bucket_watcher.RETRY_S", 0.3)
     with serve_s3() as server:
         bucket = Bucket(server)
         bucket.put_raw(1)
