@@ -41,9 +41,9 @@ def find_twilight(signals: Signals) -> Finding | None:
     sun = make_evidence("Altitude of the sun", sky.sun_altitude_deg, unit="°", digits=1) if sky.twilight else None
     if sun and loss and sky.min_twilight_ratio > max(1.0, sky.ratio):
         # No darker sky has been measured, so the ratio is only that of a model, and the message does not quote it.
-        least = make_evidence("Least brightening that the sun's altitude predicts", sky.min_twilight_ratio)
+        minimum = make_evidence("Minimum brightening that the sun's altitude predicts", sky.min_twilight_ratio)
         return Finding(
-            "predicted", (sun, least), {"depression": -sky.sun_altitude_deg}, loss=loss, factors=[Factor.SKY]
+            "predicted", (sun, minimum), {"depression": -sky.sun_altitude_deg}, loss=loss, factors=[Factor.SKY]
         )
     if not (sun and sky.is_twilight):
         return None
