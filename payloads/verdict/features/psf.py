@@ -25,11 +25,22 @@ MIN_KURTOSIS_PX = 2.5
 """Minimum FWHM for which the kurtosis does not depend on where a star falls within its pixel [px]."""
 STAR_SCATTER = {"fwhm": 0.04, "ellipticity": 0.04, "kurtosis": 0.04, "asymmetry": 0.01}
 """Minimum scatter of single stars. That of the FWHM is relative."""
-MIN_RELIABLE_STARS, FEW_STARS_ERROR_FACTOR = 3, 4.0
-"""With fewer stars than the minimum, which may then be galaxies or blends, all errors are multiplied by the factor."""
+MIN_RELIABLE_STARS = 3
+"""Number of stars below which they may be galaxies or blends."""
+MAX_FEW_STARS_FACTOR = 4.0
+"""Factor on the errors of what rests on one or two stars."""
 TRAILED_AXIS_RATIO = 2.5
 MAX_CHANCE_PAIRS = 6.5
 """Maximum number of chance pairs among the sources that are searched for doubles."""
+
+
+def _compute_error_factor(n_stars: float) -> float:
+    """Return the error of the median of some stars, relative to their scatter.
+
+    The scatter of a few stars is itself uncertain. The allowance for that follows Student's t at 95 % confidence.
+    """
+    few_stars_factor = min(1.0 + 12.0 / n_stars**2, MAX_FEW_STARS_FACTOR)
+    return few_stars_factor * 1.25 / math.sqrt(min(n_stars, 400.0))
 
 
 def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: ExposureSetup) -> Psf | None:
@@ -41,9 +52,7 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
     n_stars = (
         float(np.nansum(read_column(rows, "n_psf_stars"))) or as_finite_float(metrics.get("n_psf_stars_median")) or 1.0
     )
-    error_factor = (
-        1.25 / math.sqrt(min(n_stars, 400.0)) * (FEW_STARS_ERROR_FACTOR if n_stars < MIN_RELIABLE_STARS else 1.0)
-    )
+    error_factor = _compute_error_factor(n_stars)
 
     def estimate(name: str, scatter: float, scatter_name: str = "") -> Estimate | None:
         value, measured = (as_finite_float(metrics.get(f"{key}_median")) for key in (name, scatter_name))
