@@ -108,7 +108,9 @@ def _search_under_warm_pixels(search: StarSearch, settings: QualitySettings) -> 
     sky = search.sky
     image = repair_warm_pixels(search.image, level=sky.level or 0.0, noise=sky.noise or 0.0)
     threshold_sigma = WARM_THRESHOLD_RATIO * settings.detection_sigma
-    found = search_sources(image, search.mask, factor=sky.bin_factor, threshold_sigma=threshold_sigma)
+    found = search_sources(
+        image, search.mask, factor=sky.bin_factor, threshold_sigma=threshold_sigma, gain=search.evidence.gain
+    )
     sources = merge_fragments(found.sources, found.morphology, block_px=sky.bin_factor)
 
     # What the repair leaves of a cluster of warm pixels looks like a narrow star.
@@ -182,7 +184,13 @@ def measure_quality(
     factor = settings.bin_factor or choose_bin_factor(pixel_scale_arcsec, *image.shape)
     original_image = image
     image, sky, sources, morphology, has_many_spikes = search_sources(
-        image, mask, factor=factor, threshold_sigma=settings.detection_sigma, workspace=workspace, blocks=blocks
+        image,
+        mask,
+        factor=factor,
+        threshold_sigma=settings.detection_sigma,
+        gain=gain,
+        workspace=workspace,
+        blocks=blocks,
     )
     empty = np.zeros(0)
     no_stars = measure_moments(image, mask, empty, empty, half_size_px=8, guess_sigma_px=1.0)

@@ -1,6 +1,7 @@
 """Decide from the brightest sources what the stars look like: points of some size, rings (defocus donuts) or trails."""
 
 import math
+from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
 from itertools import chain, islice
 
@@ -11,10 +12,11 @@ from numpy.typing import NDArray
 from payloads.measured import Metric
 from payloads.quality.background_mesh import clipped_scatter
 from payloads.quality.footprints import Footprint, trace_footprints
-from payloads.quality.non_stellar import find_cosmic_ray_limit, is_planet
+from payloads.quality.non_stellar import is_planet
 from payloads.quality.rings import MAX_AXIS_RATIO, DefocusedStars, RadialProfile, find_rings, measure_radial_profile
 from payloads.quality.sky import SkyBackground, Sources, detect_sources
-from payloads.quality.trails import Trails, count_untrailed_sources, find_trails
+from payloads.quality.star_evidence import StarEvidence, find_hit_width_limit
+from payloads.quality.trails import MAX_HIT_WIDTH_PX, Trails, count_untrailed_sources, find_trails
 
 MAX_FOOTPRINTS = 24
 """Maximum number of sources that are classified."""
@@ -23,7 +25,7 @@ N_ORDINARY_STARS, MAX_SIZE_RATIO = 4, 1.3
 MIN_SOURCES, COARSE_FACTOR = 12, 4
 """With fewer sources than the first value, wide and faint ones are searched for with this additional binning."""
 MIN_FAINT_RINGS = 3
-"""Minimum number of rings if only the coarse search finds them, because flat-field structure can imitate a single ring."""
+"""Minimum number of rings if only a second search finds them, because flat-field structure can imitate a single ring."""
 MIN_DOMINANT_FRACTION = 0.5
 """Minimum fraction of the sources for rings or trails to describe the image."""
 MIN_RING_FRACTION = 1 / 3
@@ -110,7 +112,7 @@ def _classify(
         traced.append((footprint, None if footprint.is_truncated else measure_radial_profile(footprint)))
         if _are_ordinary_stars(traced):
             break
-    cosmic_ray_px = find_cosmic_ray_limit([footprint for footprint, _ in traced])
+    cosmic_ray_px = find_hit_width_limit([footprint for footprint, _ in traced])
     traced = [(footprint, profile) for footprint, profile in traced if footprint.minor_px >= cosmic_ray_px]
     discs = [footprint for footprint, profile in traced if profile is not None and is_planet(profile)]
     planet = discs[0] if len(discs) == 1 else None  # Several such discs are defocused stars.
@@ -130,17 +132,27 @@ def _classify(
     return replace(morphology, major_px=typical.major_px, minor_px=typical.minor_px, cosmic_ray_px=cosmic_ray_px)
 
 
-def measure_morphology(
-    image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: SkyBackground, sources: Sources
-) -> Morphology:
-    """Classify the brightest unsaturated sources of an image; ``sources`` must not include hot pixels."""
-    morphology = _classify(image, mask, sky, sources)
-    is_decided = morphology.is_defocused or morphology.is_trailed
-    has_few_sources = not is_decided and (len(sources) < MIN_SOURCES or not morphology.major_px)
+def _list_hidden_sources(morphology: Morphology, evidence: StarEvidence) -> Iterator[Sources]:
+    """Yield the sources among which rings or trails may be that the brightest detections did not show."""
+    sky, sources = evidence.sky, evidence.sources
+    # Detection splits rings and trails into fragments, which can be fainter than any number of hits.
+    if morphology.minor_px < MAX_HIT_WIDTH_PX and len(without_hits := evidence.select_without_hits()) < len(sources):
+        yield without_hits
+
+    has_few_sources = len(sources) < MIN_SOURCES or not morphology.major_px
     if has_few_sources and sky.block_noise > 0.0 and min(sky.subtracted_image.shape) >= 4 * COARSE_FACTOR:
-        wide_source_morphology = _classify(image, mask, sky, _detect_wide_sources(sky))
-        if (
-            wide_source_morphology.is_defocused and wide_source_morphology.rings.n >= MIN_FAINT_RINGS
-        ) or wide_source_morphology.is_trailed:
-            return wide_source_morphology
+        yield _detect_wide_sources(sky)
+
+
+def measure_morphology(evidence: StarEvidence, mask: NDArray[np.int32] | None) -> Morphology:
+    """Classify the brightest unsaturated sources of an image, which must not include single hot pixels."""
+    image, sky = evidence.image, evidence.sky
+    morphology = _classify(image, mask, sky, evidence.sources)
+    if morphology.is_defocused or morphology.is_trailed:
+        return morphology
+
+    for sources in _list_hidden_sources(morphology, evidence):
+        hidden = _classify(image, mask, sky, sources)
+        if hidden.is_trailed or (hidden.is_defocused and hidden.rings.n >= MIN_FAINT_RINGS):
+            return hidden
     return morphology

@@ -18,6 +18,7 @@ from payloads.quality.sky import (
     measure_sky,
 )
 from payloads.quality.spikes import remove_spikes
+from payloads.quality.star_evidence import StarEvidence
 from payloads.small_blocks import SmallBlocks
 
 MAX_SPIKE_RATIO = 5.0
@@ -48,10 +49,14 @@ def search_sources(
     *,
     factor: int,
     threshold_sigma: float,
+    gain: float,
     workspace: SkyWorkspace | None = None,
     blocks: SmallBlocks | None = None,
 ) -> FoundSources:
-    """Measure the sky, and detect and classify the sources. The parameters are those of `payloads.quality.sky`."""
+    """Measure the sky, and detect and classify the sources.
+
+    ``gain`` is in electron per unit of the image. The other parameters are those of `payloads.quality.sky`.
+    """
 
     def search(min_box_px: float) -> FoundSources:
         sky = measure_sky(image, mask, factor=factor, min_box_px=min_box_px, workspace=workspace, blocks=blocks)
@@ -61,7 +66,7 @@ def search_sources(
         pixels, sky = flatten_background(image, sky) if sky.has_diffuse_light else (image, sky)
         sources = remove_spikes(detections, pixels, mask, sky)
         has_many_spikes = len(detections) - len(sources) > MAX_SPIKE_RATIO * len(sources)
-        morphology = measure_morphology(pixels, mask, sky, sources)
+        morphology = measure_morphology(StarEvidence(pixels, sky, sources, gain), mask)
         if morphology.planet is not None:
             sources = sources.select(~morphology.planet.contains(sources.x, sources.y))
         return FoundSources(pixels, sky, sources, morphology, has_many_spikes)

@@ -8,6 +8,7 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import cached_property
+from itertools import compress
 from typing import NamedTuple
 
 import cv2
@@ -16,7 +17,7 @@ from numpy.typing import NDArray
 
 from payloads.gaussian import MAX_HIT_FWHM_PX, SIGMA_TO_FWHM
 from payloads.quality.cores import replace_non_finite
-from payloads.quality.footprints import MIN_CONTRAST
+from payloads.quality.footprints import MIN_CONTRAST, Footprint
 from payloads.quality.sky import SkyBackground, Sources, sky_level_at
 from payloads.quality.spikes import NEIGHBOURS
 from payloads.quality.stars import Stars, estimate_snr, mark_star_locus
@@ -59,6 +60,12 @@ N_EXAMINED = 5
 """Number of sources of one shape whose pixels are examined."""
 N_EXAMINED_DETECTIONS = 100
 """Number of brightest detections that are examined in an image without stars."""
+N_SEARCHED_DETECTIONS = 1000
+"""Number of brightest detections among which faint rings and trails are searched for."""
+MAX_SHAPE_DISTANCE = 0.25
+"""Maximum distance between the footprints of two stars in the space of ln(size), e1 and e2."""
+MAX_WIDE_HIT_PX, MAX_WIDE_HIT_RATIO = 1.6, 0.4
+"""Maximum standard deviation of a hit in a thick CCD along its shorter axis, and relative to that of the stars."""
 
 
 class _Light(NamedTuple):
@@ -84,6 +91,10 @@ class _Light(NamedTuple):
     @property
     def is_too_bright_for_hit(self) -> bool:
         return self.charge_e > MAX_HIT_CHARGE_E and self.skirt >= MIN_SKIRT
+
+    @property
+    def is_from_sky(self) -> bool:
+        return self.is_smooth or self.is_too_bright_for_hit
 
 
 @dataclass(frozen=True)
@@ -131,7 +142,16 @@ class StarEvidence:
     def has_light_from_sky(self) -> bool:
         """Return whether any detection is more than a hit, even if it cannot be measured as a star."""
         detections = self._examine_detections(N_EXAMINED_DETECTIONS)
-        return any(light.is_smooth or light.is_too_bright_for_hit for light in detections)
+        return any(light.is_from_sky for light in detections)
+
+    def select_without_hits(self) -> Sources:
+        """Return the detections that are more than hits; all of them in a field that is rich in stars."""
+        if len(self.sources) > N_EXAMINED_DETECTIONS and self._has_bright_stars:
+            return self.sources
+        is_from_sky = np.zeros(len(self.sources), dtype=bool)
+        for index, light in enumerate(self._examine_detections(N_SEARCHED_DETECTIONS)):
+            is_from_sky[index] = light.is_from_sky
+        return self.sources.select(is_from_sky)
 
     def _mark_locus(self, measured: Stars, is_candidate: NDArray[np.bool_]) -> NDArray[np.bool_]:
         in_locus = is_candidate.copy()
@@ -242,6 +262,37 @@ class StarEvidence:
             skirt=_measure_skirt(stamp),
             smooth_skirt=_measure_skirt(smooth),
         )
+
+
+def find_hit_width_limit(footprints: list[Footprint]) -> float:
+    """Return the width along the shorter axis below which sources are hits [px]; 0 if they may be stars.
+
+    Hits in a thick CCD can be as smooth as narrow stars. But all stars of an image have one shape, so of a narrow and a
+    far wider population, the stars are the one whose members agree better.
+    """
+    wide = [item for item in footprints if item.minor_px > MAX_WIDE_HIT_PX and not item.is_truncated]
+    wide_stars = _select_common_shape(wide)
+    if not wide_stars:
+        return 0.0
+
+    star_width_px = median(np.array([item.minor_px for item in wide_stars]))
+    limit_px = min(MAX_WIDE_HIT_PX, MAX_WIDE_HIT_RATIO * star_width_px)
+    narrow_stars = _select_common_shape([item for item in footprints if item.minor_px < limit_px])
+    return 0.0 if len(narrow_stars) >= len(wide_stars) else limit_px
+
+
+def _select_common_shape(footprints: list[Footprint]) -> list[Footprint]:
+    """Return the largest group with one shape, if it is at least half of the sources. The brightest win a tie."""
+    if len(footprints) < 2:
+        return []
+    major, minor, angle = np.transpose([(item.major_px, item.minor_px, item.angle_rad) for item in footprints])
+    log_size = 0.5 * np.log(major * minor)
+    ellipticity = (major**2 - minor**2) / (major**2 + minor**2) * np.exp(2j * angle)
+    distance = np.hypot(log_size[:, None] - log_size, np.abs(ellipticity[:, None] - ellipticity))
+
+    is_similar = distance < MAX_SHAPE_DISTANCE
+    group = list(compress(footprints, is_similar[np.argmax(is_similar.sum(axis=1))]))
+    return group if len(group) >= max(2, len(footprints) / 2) else []
 
 
 def _measure_skirt(stamp: NDArray[np.float32]) -> float:

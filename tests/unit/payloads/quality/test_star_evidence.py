@@ -10,7 +10,8 @@ from payloads.quality.measure import measure_quality
 from payloads.verdict.grades import Judgement
 from tests.support.simple_verdicts import judge_metrics
 from tests.unit.payloads.quality.quality_images import make_sky
-from tests.unit.payloads.quality.test_morphology import X, Y, measure
+from tests.unit.payloads.quality.test_morphology import X, Y, donut, measure
+from tests.unit.payloads.quality.test_morphology import make_star_field as place_stars
 from tests.unit.payloads.quality.test_moved_telescope import PEAKS, make_line, make_star_field
 
 SIDE_PX = 512
@@ -121,6 +122,15 @@ def test_cosmic_rays_do_not_outvote_short_trails(length_px):
         light[row, column : column + length_px] = rng.uniform(400, 2500)
     light = cv2.GaussianBlur(light, (0, 0), 1.0) + scatter(rng, [HITS["round"](rng) for _ in range(12)])
     assert measure(light)["trail_fraction"] > 0.5
+
+
+@pytest.mark.parametrize("kind", ["round", "mixed"])
+@pytest.mark.parametrize("n_hits", [12, 60, 200])
+def test_hits_do_not_outvote_a_few_defocused_stars(kind, n_hits):
+    rng = np.random.default_rng(0)
+    light = place_stars(donut(30), [900, 600, 400, 300])
+    light[:SIDE_PX, :SIDE_PX] += scatter(rng, [HITS[kind](rng) for _ in range(n_hits)])
+    assert measure(light)["ring_fraction"] > 0.5
 
 
 @pytest.mark.parametrize(
