@@ -14,6 +14,7 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.times import leap_seconds
 from rapid.outside.butler.calib_import import CalibFollower
+from rapid.publish.metrics import PublishMetrics
 
 log = structlog.get_logger()
 
@@ -27,7 +28,9 @@ N_ANNOUNCED = 20
 """Number of calib ids in an event. A new set for the whole camera has more than a thousand."""
 
 
-async def follow_calibs(follower: CalibFollower, job_queue: AsyncJobQueue, *, is_active: Callable[[], bool]) -> None:
+async def follow_calibs(
+    follower: CalibFollower, job_queue: AsyncJobQueue, metrics: PublishMetrics, *, is_active: Callable[[], bool]
+) -> None:
     """Update the imported calibs at intervals until cancelled, while this process is the active publisher."""
     while True:
         if not is_active():
@@ -42,4 +45,5 @@ async def follow_calibs(follower: CalibFollower, job_queue: AsyncJobQueue, *, is
                 await job_queue.publish(EventKind.CALIB_CERTIFIED, data=data)
         except Exception as error:  # noqa: BLE001 - the Butler's errors have no common class, and must not end the role
             log.warning("calibs cannot be imported; the present ones stay in use", error=str(error)[:300])
+            metrics.calib_import_failures.inc()
         await pause(POLL_INTERVAL_S)

@@ -43,6 +43,9 @@ class PublishMetrics:
         self.unreadable = Counter(
             "rapid_publish_unreadable", "Invalid events or rows that were skipped", registry=registry
         )
+        self.calib_import_failures = Counter(
+            "rapid_calib_import_failures", "Queries for a Butler's certified calibs that failed", registry=registry
+        )
 
     def sent(self, destination: str, n_bytes: int, seconds: float) -> None:
         """Count a sent message."""

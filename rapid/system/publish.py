@@ -230,7 +230,12 @@ async def _follow_exposure_log(
 
 
 async def _follow_butler_calibs(
-    settings: RoleSettings, job_queue: AsyncJobQueue, results: ResultsStore, camera: Camera, leadership: Leadership
+    settings: RoleSettings,
+    job_queue: AsyncJobQueue,
+    results: ResultsStore,
+    camera: Camera,
+    leadership: Leadership,
+    metrics: PublishMetrics,
 ) -> None:
     """Import newly certified calibs until cancelled; return at once if no repository is configured."""
     if not settings.import_calibs:
@@ -242,7 +247,7 @@ async def _follow_butler_calibs(
     collection = settings.import_calibs_collection or f"{camera.name}/calib"
     store = CalibStore(settings.calibs, results)
     follower = CalibFollower(settings.import_calibs, collection, camera, store, results)
-    await follow_calibs(follower, job_queue, is_active=leadership.is_held)
+    await follow_calibs(follower, job_queue, metrics, is_active=leadership.is_held)
 
 
 def _make_max_age_options(settings: RoleSettings) -> dict[str, Any]:
@@ -313,7 +318,7 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
         request_deadlines = _watch_wavefront_requests(settings, destinations, job_queue, camera, leadership)
         exposure_log = _follow_exposure_log(settings, job_queue, results, camera, leadership)
         expiry = _expire_butler_outputs(settings, results, camera, leadership)
-        calibs = _follow_butler_calibs(settings, job_queue, results, camera, leadership)
+        calibs = _follow_butler_calibs(settings, job_queue, results, camera, leadership, metrics)
         async with background_tasks(witness.follow(control), exposure_log, expiry, calibs, *request_deadlines):
             probes = [make_results_probe(results)]
             await run_with_health(

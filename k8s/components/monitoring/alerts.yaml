@@ -32,6 +32,54 @@ spec:
       annotations:
         summary: There are no live workers.
         description: Run rapid cluster status. Check whether nodes are full and whether the image starts.
+    - alert: RapidStoreAway
+      expr: max by (source) (rapid_display_source_up{source!="board"}) == 0
+      for: 1m
+      labels:
+        severity: critical
+      annotations:
+        summary: The database or the products' store is unavailable, so there are no verdicts.
+        description: The display names the store and the reason. Jobs wait until it is back.
+    - alert: RapidNoSummaries
+      expr: max(rapid_gathers_due) > 0 unless sum(increase(rapid_gather_run_seconds_count[5m])) > 0
+      for: 5m
+      labels:
+        severity: critical
+      annotations:
+        summary: Exposures are waiting, but no gather makes their summaries.
+        description: Check the gather pods and their logs.
+    - alert: RapidPoolStalled
+      expr: max by (pool) (rapid_queue_jobs{class="current",pool!="build"}) > 0
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: The jobs of a pool have been waiting for five minutes, so it has too few workers or none.
+        description: Run rapid cluster status, and check the group that serves this pool.
+    - alert: RapidNoPublisher
+      expr: count(max_over_time(rapid_publish_unreadable_total[1d])) unless count(rapid_publish_unreadable_total)
+      for: 2m
+      labels:
+        severity: critical
+      annotations:
+        summary: No publisher is running, so no results or alerts are sent.
+        description: Check the publish pods and their logs. A new one sends what is missing.
+    - alert: RapidDestinationAway
+      expr: max by (destination) (rapid_publish_up) == 0
+      for: 5m
+      labels:
+        severity: warning
+      annotations:
+        summary: A destination does not accept results.
+        description: Check that service. The results are sent when it is back.
+    - alert: RapidCalibImportFails
+      expr: sum(increase(rapid_calib_import_failures_total[35m])) > 2
+      for: 0m
+      labels:
+        severity: warning
+      annotations:
+        summary: Newly certified calibs cannot be imported from the Butler, so the present ones stay in use.
+        description: The log of the active publisher has the reason.
     - alert: RapidSlowGather
       expr: histogram_quantile(0.9, sum by (le) (rate(rapid_arrival_to_gather_seconds_bucket[10m]))) > 60
       for: 5m

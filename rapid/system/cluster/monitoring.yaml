@@ -19,6 +19,43 @@ alerts:
     severity: critical
     summary: There are no live workers.
     what_to_do: Run rapid cluster status. Check whether nodes are full and whether the image starts.
+  - name: RapidStoreAway
+    expression: 'max by (source) (rapid_display_source_up{source!="board"}) == 0'
+    for: 1m
+    severity: critical
+    summary: The database or the products' store is unavailable, so there are no verdicts.
+    what_to_do: The display names the store and the reason. Jobs wait until it is back.
+  - name: RapidNoSummaries
+    expression: "max(rapid_gathers_due) > 0 unless sum(increase(rapid_gather_run_seconds_count[5m])) > 0"
+    for: 5m
+    severity: critical
+    summary: Exposures are waiting, but no gather makes their summaries.
+    what_to_do: Check the gather pods and their logs.
+  - name: RapidPoolStalled
+    expression: 'max by (pool) (rapid_queue_jobs{class="current",pool!="build"}) > 0'
+    for: 5m
+    severity: warning
+    summary: The jobs of a pool have been waiting for five minutes, so it has too few workers or none.
+    what_to_do: Run rapid cluster status, and check the group that serves this pool.
+  # An installation that has never had a publisher needs none.
+  - name: RapidNoPublisher
+    expression: "count(max_over_time(rapid_publish_unreadable_total[1d])) unless count(rapid_publish_unreadable_total)"
+    for: 2m
+    severity: critical
+    summary: No publisher is running, so no results or alerts are sent.
+    what_to_do: Check the publish pods and their logs. A new one sends what is missing.
+  - name: RapidDestinationAway
+    expression: max by (destination) (rapid_publish_up) == 0
+    for: 5m
+    severity: warning
+    summary: A destination does not accept results.
+    what_to_do: Check that service. The results are sent when it is back.
+  - name: RapidCalibImportFails
+    expression: "sum(increase(rapid_calib_import_failures_total[35m])) > 2"
+    for: 0m
+    severity: warning
+    summary: Newly certified calibs cannot be imported from the Butler, so the present ones stay in use.
+    what_to_do: The log of the active publisher has the reason.
   - name: RapidSlowGather
     expression: "histogram_quantile(0.9, sum by (le) (rate(rapid_arrival_to_gather_seconds_bucket[10m]))) > 60"
     for: 5m

@@ -9,6 +9,7 @@ import pytest
 from astropy.io import fits
 from astropy.time import Time
 from lsst.daf.butler import Butler, CollectionType, DatasetRef, DatasetType, FileDataset, Timespan
+from prometheus_client import REGISTRY
 from typer.testing import CliRunner
 
 from rapid.board.dispatch.valkey import EmbeddedValkey
@@ -191,3 +192,19 @@ async def test_the_publish_role_imports_calibs_in_shadow_mode(observatory, monke
         stop.set()
         await role
     assert observatory.levels("flat") is not None
+
+
+async def test_a_failed_import_is_counted_and_the_publish_role_goes_on(observatory):
+    def count_failures():
+        return REGISTRY.get_sample_value("rapid_calib_import_failures_total") or 0
+
+    n_earlier = count_failures()
+    places = {"data": observatory.folder, "import_calibs": str(observatory.folder / "missing")}
+    stop = asyncio.Event()
+    with EmbeddedValkey(observatory.folder / "valkey") as valkey:
+        settings = make_settings(camera=observatory.camera.name, redis_url=valkey.url, **places)
+        role = asyncio.create_task(run_publish(settings, stop))
+        await asyncio.to_thread(wait_until, lambda: role.done() or count_failures() > n_earlier)
+        assert not role.done()
+        stop.set()
+        await role
