@@ -30,7 +30,8 @@
 {{- end }}
 {{- end }}
 {{- $pools := list "science" "wavefront" "build" }}
-{{- range .files.pipelines }}
+{{- range $file, $_ := .files.pipelines }}
+{{- with (fromYaml .).Error }}{{ fail (printf "files.pipelines: %s is not valid YAML: %s" $file .) }}{{ end }}
 {{- range (fromYaml .).pipelines }}{{ $pools = append $pools (.pool | default "science") }}{{ end }}
 {{- end }}
 {{- range $group, $values := .workers }}

@@ -158,6 +158,8 @@ def test_the_list_of_secrets_has_the_format_of_phalanx():
         (r"quota.request\.cpu=1", "request.cpu"),
         ("workers.science.replicas=null", "needs replicas"),
         ("pooler.address=", "must be set"),
+        ("pooler.address=10.43.0", "address"),
+        ("files.pipelines.mine=pipelines: [", "mine is not valid YAML"),
         ("workers.science.resources.requests.memroy=1Gi", "memroy"),
         ("telemetry.usr=x", "usr"),
         ("priorities.backlog=5", "must not be above"),
