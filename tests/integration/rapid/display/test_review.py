@@ -254,6 +254,25 @@ def test_a_dragged_limit_rejects_as_many_as_it_said_and_shift_selects_a_period(o
     expect(page.locator("#review output")).to_have_text("3 selected")
 
 
+@pytest.mark.browser
+def test_the_back_button_shows_the_grades_of_a_new_limit(open_page, url):
+    page = open_page(f"{url}/night/{DAY_OBS}#token={TOKEN}", width=1366, height=768)
+    expect(page.locator("#count")).to_have_text("12")
+    bad = page.locator("td.grade [data-mark=bad]")
+    page.locator("#limit-open").click()
+    expect(page.locator("#limit-trial output")).to_contain_text(re.compile("would reject [12] of 12"))
+    page.get_by_role("button", name="Apply to this and later nights").click()
+    expect(bad.first).to_be_visible()
+
+    page.locator("tbody a").first.click()
+    page.wait_for_url(lambda address: "/night/" not in address)
+    page.go_back()
+    expect(bad).to_have_count(count_bad(url))
+    # Replayed events also correct the grades of a live night, but not those of an earlier one.
+    request = page.evaluate("url => performance.getEntriesByName(url)[0].toJSON()", f"{url}/api/nights/{DAY_OBS}")
+    assert request["transferSize"] > 0, "the night came from the browser's cache"
+
+
 def test_wrong_grades_and_limits_are_refused_whole(stage, url):
     with httpx.Client(headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S) as client:
         night = f"{url}/api/nights/{DAY_OBS}"

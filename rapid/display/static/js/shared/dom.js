@@ -115,7 +115,8 @@ export class RequestError extends Error {
 async function get(url, type, read, timeoutMs) {
   const signal = AbortSignal.timeout(timeoutMs);
   try {
-    const response = await fetch(below(url), { headers: { Accept: type }, signal });
+    // After the Back button, browsers would otherwise reuse an outdated response.
+    const response = await fetch(below(url), { headers: { Accept: type }, cache: "no-cache", signal });
     if (!response.ok) throw new RequestError(response.status, await response.json().catch(() => null));
     const answer = await read(response);
     await new Promise(runAfterClick);
