@@ -13,6 +13,7 @@ from payloads.night.targets import CountedExposure, TargetTime, add_up_targets, 
 from payloads.night.totals import Night
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import SAME_FIELD_FRACTION
+from payloads.verdict.requirements import OBSERVERS_REASON
 from payloads.verdict.verdict import Judgement, LimitedQuantity
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
@@ -137,7 +138,10 @@ def _is_only_fainter(exposure: NightExposure, reported: ReportedExposure) -> boo
     verdict = exposure.verdict
     if verdict is None or reported.grade is not Judgement.BAD or reported.fwhm is None or reported.is_for_focus:
         return False
-    if any(check.judgement is Judgement.BAD and check.requirement not in DEPTH_QUANTITIES for check in verdict.checks):
+
+    failed = [check for check in verdict.checks if check.judgement is Judgement.BAD]
+    is_rejected_by_observer = any(check.source.startswith(OBSERVERS_REASON) for check in failed)
+    if is_rejected_by_observer or any(check.requirement not in DEPTH_QUANTITIES for check in failed):
         return False
 
     for cause in verdict.causes_to_correct:

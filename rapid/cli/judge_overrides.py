@@ -7,6 +7,7 @@ from payloads.verdict.grades import Judgement
 from rapid.cli.output import print_note
 from rapid.errors import RapidError
 from rapid.stores.nightlog.night import read_observer_grades
+from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.running_system import recall_camera
 from rapid.system.settings import make_settings
@@ -27,10 +28,16 @@ def find_overrides(judged: Sequence[JudgedExposure]) -> Overrides:
             camera = judged[0].summary.camera
             if not results.nights(camera):
                 camera = recall_camera(settings.data, redis_url=None) or camera
+            _note_limits(results, camera, max(exposure.summary.day_obs for exposure in judged))
             return _match_overrides(results, camera, judged)
     except RapidError as error:
         print_note(f"the grades that observers have set could not be read: {error.message}")
         return {}, {}
+
+
+def _note_limits(results: ResultsStore, camera: str, day_obs: int) -> None:
+    if ObserverLimitStore(results.engine).list_in_force(camera, day_obs):
+        print_note("this choice ignores the limits that were set on the Night page; `rapid night keep` applies them")
 
 
 def _match_overrides(results: ResultsStore, camera: str, judged: Sequence[JudgedExposure]) -> Overrides:

@@ -9,7 +9,13 @@ from typing import Any
 import sqlalchemy as sa
 from pydantic import Field
 
-from payloads.verdict.requirements import LimitedQuantity, Requirement, Requirements, load_requirements
+from payloads.verdict.requirements import (
+    OBSERVERS_REASON,
+    LimitedQuantity,
+    Requirement,
+    Requirements,
+    load_requirements,
+)
 from rapid.documents import FrozenModel
 from rapid.stores.exclusions.bad_exposures import SoftDeleteStore
 from rapid.stores.exclusions.models import EndedAlreadyError
@@ -45,7 +51,7 @@ def make_requirement(camera: str, quantity: LimitedQuantity, limit: float, *, so
         require=quantity,
         limit=limit,
         bad_limit=math.nextafter(limit, math.inf if quantity.is_upper else 0.0),
-        reason="An observer has set this limit on the Night page.",
+        reason=OBSERVERS_REASON,
         source=source,
         cameras=(camera,),
     )

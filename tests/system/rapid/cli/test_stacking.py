@@ -12,8 +12,9 @@ import numpy as np
 import pytest
 from astropy.io import fits
 
-from payloads.verdict.grades import Judgement
+from payloads.verdict.grades import Judgement, LimitedQuantity
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import open_results
 from tests.support.fork_server import run_rapid
 from tests.support.judged_folder import judge_folder
@@ -63,7 +64,10 @@ def test_judge_leaves_out_what_an_observer_has_rejected(tmp_path):
     with contextlib.closing(open_results(str(tmp_path / "rapid-data/results.sqlite"))) as results:
         computed = {summary.exposure: Judgement.GOOD}
         NightLog(results.engine).grade(summary.camera, computed, Judgement.BAD, author="me", now=datetime.now(UTC))
+        limit = (summary.camera, summary.day_obs, LimitedQuantity.ELLIPTICITY, 0.5)
+        ObserverLimitStore(results.engine).accept(*limit, author="me", now=datetime.now(UTC))
 
     judged = run_rapid("judge", "raws", "--keep", cwd=tmp_path)
     assert judged.stdout.split() == ["raws/0.fits"]
     assert "raws/1.fits is left out (Bad): Graded Bad by me" in judged.stderr
+    assert "ignores the limits that were set on the Night page" in judged.stderr

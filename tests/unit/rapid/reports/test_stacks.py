@@ -2,17 +2,20 @@
 
 import contextlib
 import json
+import shutil
 
 import pytest
 from typer.testing import CliRunner
 
 from payloads.night.stacks import plan_stacks
+from payloads.verdict.grades import LimitedQuantity
 from rapid.cli import app
 from rapid.cli.file_choice import ChosenFileList
 from rapid.cli.stack_folders import name_stacks
 from rapid.cli.stack_notes import describe_stacks
 from rapid.reports.keepers import graded_exposures
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import open_results
 from tests.unit.rapid.reports.test_season import FIRST, expose
 from tests.unit.rapid.stores.nightlog.test_hindsight import BAD, CAMERA, NOW, run_night
@@ -40,6 +43,15 @@ def keeper(data):
 def test_only_a_reject_that_is_merely_fainter_adds_depth(data):
     rejects = json.loads(run_night(data, "keep", "--rejects", "--json").stdout)
     assert [row["adds_depth"] for row in rejects] == [True, False, False, False]
+
+
+def test_what_an_observers_limit_rejects_adds_no_depth(data, tmp_path):
+    shutil.copytree(data, tmp_path, dirs_exist_ok=True)
+    with contextlib.closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+        limits = ObserverLimitStore(results.engine)
+        limits.accept(CAMERA, FIRST, LimitedQuantity.TRANSPARENCY, 0.9, author="observer", now=NOW)
+    rejects = json.loads(run_night(tmp_path, "keep", "--rejects", "--json").stdout)
+    assert [row["adds_depth"] for row in rejects] == [False] * 4
 
 
 def test_the_list_of_rejects_says_which_have_worth(capfd):
