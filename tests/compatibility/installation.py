@@ -12,6 +12,7 @@ from pathlib import Path
 CAMERA = "TinyCam2"
 SMALL_CAMERA = "NoScaleCam"
 MOSAIC_CAMERA = "TestCam205"
+CALIB_CAMERA = "CalibCam"
 TOKEN = "not-a-secret"
 
 

@@ -183,7 +183,14 @@ def test_calibs_and_calibrated_images_have_their_pixels(folder, tmp_path):
 
 @pytest.mark.parametrize(
     "folder",
-    [*COMMITS[1:], "4b31ace8/small", "4b31ace8/imported", "780951ec/small", "780951ec/imported", "780951ec/mosaic"],
+    [
+        *COMMITS[1:],
+        "4b31ace8/small",
+        "4b31ace8/imported",
+        *(f"{commit}/{name}" for commit in COMMITS[5:] for name in ("small", "imported", "mosaic")),
+        "354c2a43/calibs",
+        "354c2a43/spectrum",
+    ],
 )
 def test_stored_verdicts_keep_their_grades_and_sentences(folder, tmp_path):
     commit, _, subfolder = folder.partition("/")

@@ -1,4 +1,4 @@
-"""The other data of earlier releases opens: a small telescope, a part of a mosaic, an imported night, and donut stamps."""
+"""The other data of earlier releases opens: a small telescope, a part of a mosaic, calibs, a spectrum, imports and donuts."""
 
 import json
 import shutil
@@ -9,11 +9,13 @@ import pytest
 
 from payloads.focus.joint import fit_sites
 from payloads.focus.stamps import from_fits
+from rapid.stores.results.due import DueStore, NightKey
 from rapid.stores.results.store import open_results
 from tests.compatibility.archives import unpack
 from tests.compatibility.installation import MOSAIC_CAMERA, SMALL_CAMERA, Installation, open_installation
 from tests.compatibility.offers import COMMITS
 from tests.compatibility.read_folder import DAY_OBS, find_lost, read_other_nights, run_command
+from tests.compatibility.write_calibs import describe_calibs
 from tests.support.fork_server import ForkedProcess
 
 INTERRUPTED_NIGHT = "20261122"
@@ -47,8 +49,8 @@ def select_measurements(night: dict) -> dict:
     }
 
 
-def read_then_and_now(name: str, folder: Path) -> tuple[dict, dict]:
-    source = unpack("780951ec") / name
+def read_then_and_now(name: str, folder: Path, commit: str = "780951ec") -> tuple[dict, dict]:
+    source = unpack(commit) / name
     return json.loads((source / "answers.json").read_text()), read_other_nights(source, folder / name, ForkedProcess)
 
 
@@ -70,6 +72,32 @@ def test_a_season_keeps_its_measurements_and_grades_and_its_interrupted_night_is
     assert [change for change in changes if "transparency" not in change] == []
     assert list_grades(then[INTERRUPTED_NIGHT]) == ["good"] * 9
     assert list_grades(now[INTERRUPTED_NIGHT]) == ["good"] * 6 + ["bad"] * 3
+
+
+def test_a_night_that_was_left_due_is_settled_as_its_own_release_would_have(tmp_path):
+    with closing(open_results(shutil.copy(unpack("354c2a43") / "small/data/results.sqlite", tmp_path))) as results:
+        assert DueStore(results.engine).is_due(NightKey(SMALL_CAMERA, "prompt", int(INTERRUPTED_NIGHT)))
+
+    then, now = read_then_and_now("small", tmp_path, "354c2a43")
+    for night in then:
+        assert list_changes(then[night], now[night]) == []
+        assert list_grades(now[night]) == list_grades(then[night])
+    assert list_grades(now[INTERRUPTED_NIGHT]) == ["good"] * 6 + ["bad"] * 3
+
+
+def test_calibs_of_every_origin_and_state_keep_their_records_tables_and_pixels(tmp_path):
+    folder = shutil.copytree(unpack("354c2a43") / "calibs", tmp_path / "calibs")
+    then = json.loads((folder / "answers.json").read_text())
+    assert {calib["state"] for calib in then.values()} == {"certified", "rejected", "withdrawn"}
+    assert list(find_lost(then, describe_calibs(folder / "data"), "")) == []
+
+
+def test_a_spectrum_keeps_its_measurements(tmp_path):
+    folder = unpack("354c2a43") / "spectrum"
+    with closing(open_results(shutil.copy(folder / "data/results.sqlite", tmp_path))) as results:
+        (summary,) = results.summaries("LATISS")
+    assert summary.metrics["spectrum_snr_median_median"] > 10
+    assert list(find_lost(json.loads((folder / "answers.json").read_text()), summary.metrics, "")) == []
 
 
 def test_a_part_of_a_mosaic_keeps_its_measurements_and_shows_the_sky_that_was_measured(tmp_path):

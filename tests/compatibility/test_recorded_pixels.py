@@ -41,12 +41,13 @@ def test_an_earlier_recording_gives_the_same_pixels(name, place, mean_adu, scatt
     assert (np.mean(pixels), np.std(pixels)) == pytest.approx((mean_adu, scatter_adu), abs=0.002)
 
 
+@pytest.mark.parametrize("commit", ["780951ec", "354c2a43"])
 @pytest.mark.parametrize("camera", PLANS)
-def test_a_simulated_night_of_a_rubin_camera_gives_the_same_names_headers_and_pixels(camera):
+def test_a_simulated_night_of_a_rubin_camera_gives_the_same_names_headers_and_pixels(camera, commit):
     if camera == "LSSTCam":
         pytest.importorskip("batoid")
         pytest.importorskip("danish")
-    night = unpack("780951ec") / "simulated" / camera
+    night = unpack(commit) / "simulated" / camera
     expected = json.loads((night / "raws.json").read_text())
     raws = describe_raws(night)
     assert list(raws) == list(expected)

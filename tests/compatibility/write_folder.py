@@ -8,7 +8,7 @@ It works as operators do, through the command line and HTTP, so that it runs in 
 two detectors of 125 x 124 pixels: calibrations are taken, built and certified, the sky is seen through them, and all that
 people leave behind is there too. The subfolder ``small`` has three nights of a one-CCD camera without a pixel scale,
 ``mosaic`` has some CCDs of a large camera, ``imported`` has a night of LSSTComCam from ConsDB's tables, and ``donuts`` has the
-stamps of one of LSSTCam's corners.
+stamps of one of LSSTCam's corners. ``calibs`` has calibs of every origin and state, and ``spectrum`` has a night of LATISS.
 """
 
 import argparse
@@ -27,7 +27,8 @@ from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.store import open_results
 from tests.compatibility.installation import CAMERA, Installation
-from tests.compatibility.write_nights import post, write_part_of_mosaic, write_season
+from tests.compatibility.write_calibs import write_calibs
+from tests.compatibility.write_nights import post, write_part_of_mosaic, write_season, write_spectrum
 from tests.integration.rapid.importing.test_import import CCDS, QUICKLOOK, VISIT1, write_table
 from tests.support.corner_frames import corner_frames
 from tests.support.waiting import wait_until
@@ -201,5 +202,7 @@ if __name__ == "__main__":
     leave_out(wanted)
     write_season(wanted / "small")
     write_part_of_mosaic(wanted / "mosaic")
+    write_calibs(wanted / "calibs")
+    write_spectrum(wanted / "spectrum")
     write_imported_night(wanted / "imported")
     write_donut_stamps(wanted / "donuts")

@@ -1,6 +1,7 @@
-"""Write the further nights of a release's folder: a small telescope's season, and some CCDs of a mosaic."""
+"""Write the further nights of a release's folder: a small telescope's season, some CCDs of a mosaic, and a spectrum."""
 
 import contextlib
+import json
 import os
 import shutil
 import sqlite3
@@ -38,6 +39,12 @@ detectors: [R01_S00, R01_S01, R01_S02]
 stars_per_detector: 40
 blocks:
   - {{kind: science, n: 3, physical_filter: r_57}}
+"""
+SPECTRUM_PLAN = """\
+day_obs: 20261120
+stars_per_detector: 1
+blocks:
+  - {kind: science, n: 1, physical_filter: empty~holo4_003}
 """
 
 
@@ -90,9 +97,9 @@ def write_season(folder: Path) -> None:
         post(f"{display}api/log", {"exposure_id": exposures[20261120][1], "text": "Trailed.", "verdict": "bad"})
         post(f"{display}api/log", {"exposure_id": exposures[20261120][3], "text": "Satellite.", "verdict": "usable"})
         post(f"{display}api/nights/20261121/limits", {"requirement": "image_quality", "limit": FWHM_LIMIT_PX})
+        system.rapid("night", "report", "all")  # This settles the first two nights. The last one stays due.
         interrupt_comparison(folder, results)
 
-    system.rapid("night", "report", "all")  # This stores the graded nights.
     remove_unstored(folder, ["raws"])
 
 
@@ -122,6 +129,26 @@ def write_part_of_mosaic(folder: Path) -> None:
     with system.running(), contextlib.closing(open_results(str(folder / "data/results.sqlite"))) as results:
         system.rapid("replay", "simulate", folder / "plan.yaml", "--out", folder)
         wait_until(lambda: sum(summary.is_complete for summary in results.summaries(MOSAIC_CAMERA)) == 3, timeout_s=900)
+    remove_unstored(folder, ["raws", "truth"])
+
+
+def write_spectrum(folder: Path) -> None:
+    """Write a night of a smaller LATISS, with one spectrum."""
+    system = open_installation(folder, "LATISS")
+    (folder / "cameras/LATISS.yaml").write_text("base: LATISS\nscale_down: 8\n")
+    system.environment["RAPID_CAMERA"] = str(folder / "cameras/LATISS.yaml")
+    (folder / "plan.yaml").write_text(f"camera: {system.environment['RAPID_CAMERA']}\n{SPECTRUM_PLAN}")
+    system.rapid("replay", "simulate", folder / "plan.yaml", "--out", folder)
+
+    (raw,) = folder.glob("raws/**/*.fits")
+    with fits.open(raw, mode="update") as hdus:
+        for name in ("Segment13", "Segment03"):
+            columns = np.arange(hdus[name].data.shape[1])
+            hdus[name].data[:250] += np.rint(2000 * np.exp(-((columns - 30) ** 2) / 18)).astype(np.int32)
+
+    with system.running(), contextlib.closing(open_results(str(folder / "data/results.sqlite"))) as results:
+        wait_for_summaries(results, "LATISS", 20261120, 1)
+        (folder / "answers.json").write_text(json.dumps(results.summaries("LATISS")[0].metrics, indent=1))
     remove_unstored(folder, ["raws", "truth"])
 
 

@@ -14,13 +14,6 @@ from rapid.board.dispatch.redis_operation import Command
 VERSION = "v1"
 """Part of every function's name, so that two versions of the library can be loaded during a roll-out."""
 
-EARLIER_RELEASE_CHECKSUM = "c32878e51a2cfa54"
-"""Checksum of the library as of commit 2e0fdabf.
-
-Processes of that release check for a function whose name contains this checksum. They work with the present library, so
-it defines that function too.
-"""
-
 
 @cache
 def library_source() -> str:
@@ -28,10 +21,8 @@ def library_source() -> str:
     folder = resources.files("rapid.board.dispatch") / "lua"
     files = sorted((item for item in folder.iterdir() if item.name.endswith(".lua")), key=lambda item: item.name)
     source = "\n".join(item.read_text(encoding="utf-8") for item in files)
-    for checksum in (EARLIER_RELEASE_CHECKSUM, hashlib.sha256(source.encode()).hexdigest()[:16]):
-        name = function_name(f"is_{checksum}")
-        source += f"\nredis.register_function('{name}', function() return 1 end)\n"
-    return source
+    name = function_name(f"is_{hashlib.sha256(source.encode()).hexdigest()[:16]}")
+    return f"{source}\nredis.register_function('{name}', function() return 1 end)\n"
 
 
 def is_loaded(listing: object) -> bool:

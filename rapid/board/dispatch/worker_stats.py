@@ -9,9 +9,6 @@ from rapid.board.dispatch.library import call_function, function_name
 from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.documents import FrozenModel
 
-JOB_FORMAT = 2
-"""Version of the job format. A head of version 0.4.0 sheds rows only if every worker reports it."""
-
 STARTING_MS = 30_000
 """Time after its last report for which a worker that has not claimed yet counts as starting. The Lua code has it too."""
 
@@ -35,9 +32,7 @@ def report_worker(
     pools
         Pools of the worker. Until its first claim, it is listed as starting.
     """
-    is_registered = yield call_function(
-        "tell_worker", prefix, worker_id, round(memory_mb, 1), ",".join(pools), JOB_FORMAT
-    )
+    is_registered = yield call_function("tell_worker", prefix, worker_id, round(memory_mb, 1), ",".join(pools))
     return bool(is_registered)
 
 

@@ -2,7 +2,7 @@
 
 local STARTING_MS = 30000 -- three times the interval between a worker's reports
 
--- tell_worker: ARGV worker, resident memory of it and its payload processes [MB], its pools, its job format.
+-- tell_worker: ARGV worker, resident memory of it and its payload processes [MB], its pools.
 -- Returns whether the worker is registered. An unregistered one is still starting, and is listed as such for users.
 register_freeing('rapid_v1_tell_worker', function(keys, args)
   local key, starting = keys[1] .. 'worker:' .. args[1], keys[1] .. 'starting'
@@ -14,21 +14,9 @@ register_freeing('rapid_v1_tell_worker', function(keys, args)
     end
     return 0
   end
-  redis.call('HSET', key, 'memory_mb', args[2], 'job_format', args[4] or 1)
+  redis.call('HSET', key, 'memory_mb', args[2])
   redis.pcall('ZREM', starting, args[1] .. ' ' .. (args[3] or ''))
   return 1
-end)
-
--- outdated_workers: ARGV job format. Returns whether a worker has reported, but not that it understands this format.
--- Only heads of version 0.4.0 call it.
-register_reading('rapid_v1_outdated_workers', function(keys, args)
-  for _, id in ipairs(redis.call('ZRANGE', keys[1] .. 'workers', 0, -1)) do
-    local stats = redis.call('HMGET', keys[1] .. 'worker:' .. id, 'memory_mb', 'job_format')
-    if stats[1] and tonumber(stats[2] or 1) < tonumber(args[1]) then
-      return 1
-    end
-  end
-  return 0
 end)
 
 -- worker_facts: no arguments. Returns JSON with the statistics of each worker that `status` leaves out.

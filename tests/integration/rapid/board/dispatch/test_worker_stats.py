@@ -33,14 +33,6 @@ def test_memory_is_recorded_for_a_registered_worker(board, valkey):
         assert not client.exists(f"{board.prefix}worker:nobody")
 
 
-def test_a_head_of_the_previous_release_finds_no_outdated_worker(board, valkey):
-    board.post(make_spec(1, [0]))
-    board.claim(worker("new"))
-    board.execute(report_worker, "new", memory_mb=1.0)
-    with redis.Redis.from_url(valkey.url) as client:
-        assert not client.fcall_ro("rapid_v1_outdated_workers", 1, board.prefix, 2)
-
-
 def test_the_start_time_of_a_workers_job_is_reported(board):
     board.post(make_spec(1, [0]))
     job = board.claim(worker("w1"))
