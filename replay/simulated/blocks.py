@@ -7,6 +7,7 @@ from pydantic import Field
 
 from rapid.definitions.exposure.models import ImageType
 from rapid.documents import FiniteFrozenModel
+from replay.simulated.bleeds import Bleeds
 from replay.simulated.causes import NO_CAUSES, InjectedCauses
 from replay.simulated.scene import TargetKind
 
@@ -77,6 +78,7 @@ class ScienceBlock(_Block):
     bright_stars_per_deg2: float = Field(
         default=0.0, ge=0, le=1e5, description="Density of stars brighter than 16 mag. The sky's mean is 2150."
     )
+    bleeds: Bleeds | None = Field(default=None, description="Let saturated stars bleed; `{}` gives the defaults.")
     image_type: Literal["science", "acq", "engtest"] = Field(default="science", description="Type in the headers.")
     target: TargetKind | None = Field(
         default=None, description="An extended target at the centre, among bright stars; not under an ordinary sky."
@@ -160,6 +162,7 @@ def _make_sky_values(block: ScienceBlock | SweepBlock | DonutBlock, index: int) 
             "header_type": "OBJECT" if block.image_type == "science" else block.image_type.upper(),
             "sky_angle_deg": block.sky_angle_deg,
             "bright_stars_per_deg2": block.bright_stars_per_deg2,
+            "bleeds": block.bleeds,
             "transparency": block.transparency,
             "zernikes_um": block.zernikes_um,
             "causes": block.causes,

@@ -29,6 +29,7 @@ from rapid.definitions.exposure.translate import filter_to_band
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError, NotFoundError
 from replay.simulated.as_built import AsBuilt, AsBuiltTelescope
+from replay.simulated.bleeds import Bleeds
 from replay.simulated.blocks import Block, DonutBlock, ScienceBlock, SweepBlock, count_exposures, expand_block
 from replay.simulated.causes import NO_CAUSES, InjectedCauses
 from replay.simulated.ordinary_sky import OrdinarySky, SkySimulator
@@ -90,6 +91,7 @@ class PlannedExposure(FiniteFrozenModel):
     hexapod_mm: float = Field(default=0.0, exclude_if=not_)
     """The position of the hexapod to which ``focus_z_mm`` and ``best_focus_mm`` are relative."""
     bright_stars_per_deg2: float = Field(default=0.0, exclude_if=not_)
+    bleeds: Bleeds | None = Field(default=None, exclude_if=not_)
     detectors: tuple[int, ...]
 
 

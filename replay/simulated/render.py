@@ -17,6 +17,7 @@ from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
 from replay.simulated import extended_sources, kernels
 from replay.simulated.as_built import vignette
+from replay.simulated.bleeds import add_bleeds, add_edge_bleed
 from replay.simulated.blurred_moffat_stars import add_blurred_moffat_stars
 from replay.simulated.causes import stray_light_at, transparency_at, unblocked_fraction_at
 from replay.simulated.corner_donuts import add_corner_donuts, has_corner_donuts
@@ -447,12 +448,16 @@ class Renderer:
             area_cm2 = shape[0] * shape[1] * (detector.pixel_mm / 10) ** 2
             # A little more than one muon per square centimetre and minute at the site's altitude.
             _add_cosmic_rays(rng, signal, 0.03 * area_cm2 * exposure.dark_time_s)
+        if exposure.bleeds:
+            add_bleeds(signal, detector, exposure.bleeds)
         stack = self._read_out(signal, detector, _apply_noisy_amps(truth, exposure, detector), rng, fixed_pattern_rng)
         known_faults = self.camera.known_faults if exposure.as_built else ()
         known_dead = [
             fault.amp for fault in known_faults if fault.detector == detector.name and not fault.is_intermittent
         ]
         for index, amp in enumerate(detector.amps):
+            if exposure.bleeds and amp.name in exposure.bleeds.edge_amps:
+                add_edge_bleed(stack[index], amp, exposure.bleeds)
             if amp.name in (*known_dead, *exposure.causes.dead_amps.get(detector.id, ())):
                 stack[index] = np.rint(rng.normal(truth.amps[index].bias_level_adu, DEAD_NOISE_ADU, stack[index].shape))
             if amp.name in exposure.causes.jumping_amps.get(detector.id, ()):
