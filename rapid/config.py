@@ -37,6 +37,7 @@ PROCESS_WIDE_SETTINGS = {
     "pipeline_path": "Folders with the site's pipeline files, separated by colons.",
     "metrics_path": "Folders with descriptions of the site's own metrics, separated by colons.",
     "trend_policy": "YAML file with the site's rules for alarms on calibration trends.",
+    "pooler_host": "Host of a pooler that gets all connections to PostgreSQL, also a Butler's, whatever host they name.",
     "redis_server": "Redis or Valkey program that `rapid up` starts. If empty, an installed server is used, or else the "
     "packaged Valkey.",
 }

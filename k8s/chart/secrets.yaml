@@ -27,6 +27,11 @@ valkey-operator-password:
   description: Password of the Valkey user rapid-operator.
   generate:
     type: password
+valkey-script-password:
+  description: Password of the Valkey user rapid-script, which the application of the observing scripts copies.
+  generate:
+    type: password
+  if: scripts.enabled
 redis-password:
   description: Password with which OCPS and RubinTV log in to Valkey.
   copy:

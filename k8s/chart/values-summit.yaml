@@ -167,7 +167,10 @@ pooler:
   enabled: true
   namespace: cloudnativepg
   cluster: cnpg-cluster
-  address: 10.43.0.54 # in RKE2's default range
+
+scripts:
+  enabled: true
+  namespaces: [obssys] # the script queues
 
 monitoringLabels: {lsst.io/monitor: "true", lsst.io/rule: "true"}
 

@@ -46,7 +46,7 @@ priorities:
   # -- Whether our other pods may evict pods of any application that have a lower priority. Never in shadow mode.
   preempt: false
 
-# -- Placement of all pods. A role, a group of workers and Valkey can each have their own.
+# -- Placement of all pods. A role, a group of workers, Valkey and the pooler can each have their own.
 nodeSelector: {}
 affinity: {}
 tolerations: []
@@ -141,11 +141,20 @@ pooler:
   # -- Namespace and name of the CloudNativePG cluster, which must have all databases that the pods use
   namespace: ""
   cluster: ""
-  # -- A free IP address in the range of the cluster's Services, which the pooler gets
+  # -- A fixed IP address for the pooler's Service. If it is empty, the pods find the Service by its name.
   address: ""
   replicas: 2
   # -- Maximum number of connections of each replica to each database
   connections: 24
+  resources:
+    requests: {cpu: 500m, memory: 256Mi, ephemeral-storage: 200Mi}
+    limits: {cpu: "2", memory: 1Gi, ephemeral-storage: 1Gi}
+
+scripts:
+  # -- Whether observing scripts can reach Valkey. With Vault, this also adds their user, rapid-script.
+  enabled: false
+  # -- Their namespaces. Those with the label rapid/may-post are admitted too.
+  namespaces: []
 
 neighbours:
   # -- Whether OCPS and RubinTV can reach Valkey, without TLS, through the Service redis-service

@@ -44,6 +44,13 @@ def read_pooler_parameters() -> dict[str, str]:
     return {"pool_mode": pgbouncer["poolMode"], **pgbouncer["parameters"]}
 
 
+def read_script_url() -> str:
+    """Return the URL that the manual gives to the summit's scripts, with their password from `VAULT`."""
+    manual = (K8S.parent / "docs/howto/summit.md").read_text()
+    (url,) = re.findall(r'"(redis://rapid-script:.*?)"', manual)
+    return url.format(password=VAULT["valkey-script-password"])
+
+
 def make_secrets(objects, vault: dict[str, str] = VAULT) -> dict[str, dict[str, str]]:
     """Return the secrets of our namespace, as the Vault Secrets Operator fills their templates."""
 

@@ -75,10 +75,20 @@ class Cluster(Deployment):
             if kind in CUSTOM_KINDS:
                 yield define_kind(kind, version)
         yield from (make_object("Secret", name, stringData=data) for name, data in self.secrets.items())
+        yield from self._list_pooler_service()
         for share in self._shares:
             spec = {"accessModes": ["ReadWriteMany"], "resources": {"requests": {"storage": "1Gi"}}}
             yield make_object("PersistentVolumeClaim", share["name"], spec=spec)
             yield make_volume(share["name"], spec, self.observatory.shares[share["mountPath"]])
+
+    def _list_pooler_service(self) -> Iterator[dict]:
+        """Yield the Service that CloudNativePG names after a Pooler. It leads to the observatory's PgBouncer."""
+        (metadata,) = (item["metadata"] for item in self.objects if item["kind"] == "Pooler")
+        url = self.observatory.pooler_url
+        ports = [{"port": url.port}]
+        subsets = [{"addresses": [{"ip": url.host}], "ports": ports}]
+        yield make_object("Service", metadata["name"], metadata=metadata, spec={"ports": ports})
+        yield make_object("Endpoints", metadata["name"], metadata=metadata, subsets=subsets)
 
     def _apply(self, arguments: list[str]) -> None:
         self._plane.kubectl("apply", "-f", "-", text=yaml.safe_dump_all(self._list_prerequisites()))

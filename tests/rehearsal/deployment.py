@@ -9,7 +9,7 @@ from typing import Any
 
 import redis
 
-from tests.cluster.chart import CHART, make_secrets, render_chart
+from tests.cluster.chart import CHART, make_secrets, read_script_url, render_chart
 from tests.rehearsal.observatory import CAMERA, Observatory
 from tests.support.waiting import wait_until
 
@@ -48,6 +48,10 @@ class Deployment(ABC):
         return self.secrets["rapid-redis"][role].replace(
             "rapid-valkey:6379", "{}:{}".format(*self.address("rapid-valkey"))
         )
+
+    def script_url(self) -> str:
+        """Return the manual's URL for observing scripts, for use outside the pods."""
+        return read_script_url().replace("rapid-valkey.rapid:6379", "{}:{}".format(*self.address("rapid-valkey")))
 
     def find_leaders(self) -> dict[str, str]:
         """Return the pods of the active head and the active publisher, by role."""

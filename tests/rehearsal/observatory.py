@@ -155,7 +155,6 @@ class Observatory:
             "settings": settings,
             "files": {"cameras": {f"{CAMERA}.yaml": define_camera()}},
             "kafka": {"servers": self.kafka_servers},
-            "pooler": {"address": self.pooler_url.host},
             "global": {"host": "localhost", "vaultSecretsPath": "secret/phalanx/summit"},
         }
 

@@ -68,7 +68,8 @@ class Processes(Deployment):
     """The pods on this machine's loopback address."""
 
     def __init__(self, observatory: Observatory, folder: Path) -> None:
-        super().__init__(observatory, folder, {"autoscaler": "none"})  # it needs Kubernetes
+        # The autoscaler and the names of Services need Kubernetes.
+        super().__init__(observatory, folder, {"autoscaler": "none", "pooler": {"address": HOST}})
         observatory.name_repository(observatory.butler.root)
         self._pods: dict[str, Pod] = {}
         self._doomed: list[str] = []

@@ -116,8 +116,7 @@ def wait_for_verdict(summit: Deployment, exposure: int, *, interval_s: float = 3
 
 def read_answer(summit: Deployment, visit: int) -> dict | None:
     """Return the answer to the request for a wavefront. OCPS itself may not read it."""
-    password = summit.observatory.vault["valkey-head-password"]
-    with redis.Redis(*summit.address("rapid-valkey"), username="rapid-head", password=password) as client:
+    with redis.Redis.from_url(summit.script_url()) as client:
         return json.loads(client.lindex(f"{CAMERA}-FROM-OCS_CWFS:{visit}", 0) or "null")
 
 
@@ -286,18 +285,21 @@ def test_verdicts_wavefronts_settings_and_requests_outlast_a_loss(summit, loop, 
     time_exposure(summit, loop, contextlib.nullcontext(), "nothing lost")
 
     patterns = {f"before_{len(summit.observatory.exposures)}": "R22"}
-    with open_control(summit) as control, RapidClient(summit.redis_url("operator"), CAMERA) as client:
+    with open_control(summit) as control, RapidClient(summit.script_url(), CAMERA) as client:
         state = control.change({"patterns": patterns}, by="ann", door="cli").state
         request = client.request(exposures=[summit.observatory.exposures[-1] + 1], detectors="science")
         assert request.wait_accepted(WAIT_S)
 
+    answered = [earlier for earlier in summit.observatory.exposures if read_answer(summit, earlier)]
     visit = time_exposure(summit, loop, summit.losing(), f"loss {'with' if with_valkey else 'without'} Valkey")
 
-    with open_control(summit) as control, RapidClient(summit.redis_url("operator"), CAMERA) as client:
+    with open_control(summit) as control, RapidClient(summit.script_url(), CAMERA) as client:
         assert control.read().state == state
         assert client.find(request.ticket).wait(WAIT_S).exposures
     if with_valkey:
         wait_until(lambda: "board_lost_data" in get(summit, "rapid-display", "/rapid/api/alerts"), "the alert")
+        for earlier in answered:
+            wait_until(partial(read_answer, summit, earlier), f"the restored answer for {earlier}")
     loop.reconnect()
     close_loop(loop, visit, "i_39")
 

@@ -12,7 +12,7 @@ app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid
 {{- end }}
 {{- end }}
 {{- if .Values.pooler.enabled }}
-PGHOSTADDR: {{ quote .Values.pooler.address }}
+RAPID_POOLER_HOST: {{ .Values.pooler.address | default (printf "rapid-pooler.%s.svc" .Values.pooler.namespace) | quote }}
 {{- end }}
 {{- if .Values.shadow }}
 RAPID_SHADOW: "true"
@@ -75,12 +75,11 @@ persistentVolumeClaim: {claimName: {{ .claimName | default .ownClaim | quote }}}
 {{- if and .Values.butler.readOnlyUser (not (include "rapid.mayWriteButler" .)) }}true{{ end }}
 {{- end }}
 
-{{/* The fields that every pod has. It takes root, the pod's own values, for a worker also group, and optionally tolerationSeconds. */}}
-{{- define "rapid.everyPod" -}}
+{{/* The priority and the placement of a pod. It takes root, the pod's own values, for a worker also group, and optionally tolerationSeconds. */}}
+{{- define "rapid.scheduling" -}}
 {{- $kind := eq (.group | default "") "backlog" | ternary "backlog" "current" }}
 {{- $placement := mergeOverwrite (pick .root.Values "nodeSelector" "affinity" "tolerations" | deepCopy) (pick .values "nodeSelector" "affinity" "tolerations") -}}
 priorityClassName: {{ (include "rapid.priority" (dict "root" .root "kind" $kind) | fromJson).name }}
-enableServiceLinks: false
 {{- range $field := list "nodeSelector" "affinity" }}
 {{- with get $placement $field }}
 {{ $field }}: {{ toJson . }}
@@ -94,6 +93,12 @@ tolerations:
   {{- range $placement.tolerations }}
   - {{ toJson . }}
   {{- end }}
+{{- end }}
+
+{{/* The fields that every pod in our namespace has. It takes the same as rapid.scheduling. */}}
+{{- define "rapid.everyPod" -}}
+{{ include "rapid.scheduling" . }}
+enableServiceLinks: false
 {{- with .root.Values.imagePullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -105,6 +110,11 @@ imagePullSecrets:
 {{/* The labels by which Services select Valkey. A StatefulSet that an upgrade has left behind must get no clients. */}}
 {{- define "rapid.valkeySelector" -}}
 app.kubernetes.io/component: valkey{{ if not .Values.valkey.persistent }}, rapid/storage: ephemeral{{ end }}
+{{- end }}
+
+{{/* The users of Valkey whose passwords are in Vault, separated by spaces. */}}
+{{- define "rapid.valkeyUsers" -}}
+head worker gather display publish ingest operator{{ if .Values.scripts.enabled }} script{{ end }}
 {{- end }}
 
 {{/* Fail if a name is not among the known ones, but one added, missing, wrong or moved letter away from one.
@@ -130,7 +140,7 @@ Other names are accepted, because a plugin may define them. It takes name, known
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata: {name: rapid-{{ .name }}}
+metadata: {name: rapid-{{ .name }}{{ with .namespace }}, namespace: {{ . }}{{ end }}}
 spec:
   maxUnavailable: {{ .maxUnavailable | default 1 }}
   selector: {matchLabels: { {{- .selector | default (printf "app.kubernetes.io/component: %s" .name) -}} }}

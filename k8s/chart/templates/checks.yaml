@@ -20,8 +20,8 @@
 {{- if gt (int .priorities.backlog) (int .priorities.current) }}
 {{- fail "priorities.backlog must not be above priorities.current" }}
 {{- end }}
-{{- if and .pooler.enabled (not (and .pooler.cluster .pooler.namespace .pooler.address)) }}
-{{- fail "pooler.cluster, pooler.namespace and pooler.address must be set" }}
+{{- if and .pooler.enabled (not (and .pooler.cluster .pooler.namespace)) }}
+{{- fail "pooler.cluster and pooler.namespace must be set" }}
 {{- end }}
 {{- $settings := $.Files.Lines "files/settings.txt" }}
 {{- range $name, $_ := .settings }}

@@ -1,6 +1,6 @@
 {{- with .Values.pooler }}
 {{- if .enabled }}
-# CloudNativePG runs this PgBouncer, and checks the logins. The setting PGHOSTADDR leads all our connections to it.
+# CloudNativePG runs this PgBouncer, and checks the logins. The setting RAPID_POOLER_HOST leads all our connections to it.
 apiVersion: postgresql.cnpg.io/v1
 kind: Pooler
 metadata: {name: rapid-pooler, namespace: {{ .namespace }}}
@@ -8,8 +8,21 @@ spec:
   cluster: {name: {{ .cluster }}}
   type: rw
   instances: {{ .replicas }}
+  {{- with .address }}
   serviceTemplate:
-    spec: {clusterIP: {{ quote .address }}}
+    spec: {clusterIP: {{ quote . }}}
+  {{- end }}
+  template:
+    spec:
+      {{- include "rapid.scheduling" (dict "root" $ "values" .) | nindent 6 }}
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: {matchLabels: {cnpg.io/poolerName: rapid-pooler}}
+          matchLabelKeys: [pod-template-hash]
+      containers:
+        - {name: pgbouncer, resources: {{ toJson .resources }}}
   pgbouncer:
     poolMode: transaction
     parameters:
@@ -21,5 +34,6 @@ spec:
       tcp_keepintvl: "2"
       tcp_keepcnt: "3"
       tcp_user_timeout: "10000"
+{{- include "rapid.budget" (dict "name" "pooler" "namespace" .namespace "selector" "cnpg.io/poolerName: rapid-pooler") }}
 {{- end }}
 {{- end }}

@@ -11,7 +11,7 @@ metadata:
   name: rapid-valkey
   labels: {app.kubernetes.io/name: valkey, app.kubernetes.io/component: valkey}
 spec:
-  # One replica avoids a split brain, and the job queue can be rebuilt from the raws and the results store.
+  # The job queue can be rebuilt from the raws and the results store. If a replaced pod runs on, the roles leave it.
   replicas: 1
   {{- if $isPersistent }}
   serviceName: rapid-valkey
@@ -37,7 +37,7 @@ spec:
             - --camera={{ .Values.settings.RAPID_CAMERA }}
             - --passwords=/run/passwords
             - --output=/run/valkey/users.acl
-            {{- range list "head" "worker" "gather" "display" "publish" "ingest" "operator" }}
+            {{- range include "rapid.valkeyUsers" . | splitList " " }}
             - --role={{ . }}
             {{- end }}
             {{- if .Values.neighbours.enabled }}
@@ -150,5 +150,8 @@ spec:
     - from:
         - podSelector: {matchLabels: {app.kubernetes.io/part-of: rapid}}
         - namespaceSelector: {matchLabels: {rapid/may-post: "true"}}
+        {{- range .Values.scripts.enabled | ternary .Values.scripts.namespaces list }}
+        - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: {{ quote . }}}}
+        {{- end }}
       ports: [{protocol: TCP, port: 6379}]
 {{- end }}

@@ -1,5 +1,5 @@
 {{- if .Values.vault.enabled }}
-{{- $roles := list "head" "worker" "gather" "display" "publish" "ingest" "operator" }}
+{{- $roles := include "rapid.valkeyUsers" . | splitList " " }}
 {{- $scheme := .Values.valkey.tls | ternary "rediss" "redis" }}
 {{- $options := .Values.valkey.tls | ternary "?ssl_ca_certs=/run/rapid/tls/ca.crt" "" }}
 {{- include "rapid.vaultSecret" (dict "root" . "name" "rapid-redis") }}

@@ -1,12 +1,14 @@
 """Open the database of the results store, with its tables at the newest migration.
 
-If several roles start together, one of them migrates the database while the others wait.
+If several roles start together, one of them migrates the database while the others wait. A migration gives way to the
+roles that are running: if a table is in use for long, as during a backup, it releases its locks and tries again.
 """
 
+import os
+import socket
 import sqlite3
 import threading
 import time
-from collections.abc import Callable
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -37,6 +39,20 @@ BUSY_RETRY_S = 0.02
 
 MIGRATION_LOCK = 0x7261706964
 """PostgreSQL advisory lock ("rapid" in ASCII), so that roles that start together migrate one after the other."""
+
+MIGRATION_LOCK_TIMEOUT_MS = 500
+"""Maximum time for which a migration waits for a table. Meanwhile, PostgreSQL makes all its other users wait too."""
+
+MIGRATION_PAUSE_S = 4.0
+"""Time for which no role tries to migrate after that timeout."""
+
+MIGRATION_POLL_S = 0.5
+"""Interval at which a role looks whether another has finished the migration."""
+
+LOCK_CONFLICT_STATES = frozenset({"55P03", "40P01"})
+"""The SQLSTATEs of a lock's timeout and of a deadlock."""
+
+POOLER_VARIABLE = "RAPID_POOLER_HOST"
 
 
 def open_engine(url: str) -> sa.Engine:
@@ -74,7 +90,7 @@ def open_engine(url: str) -> sa.Engine:
     if is_sqlite:
         sa.event.listen(engine, "connect", _configure_sqlite)
     try:
-        _retry_busy(lambda: _migrate(engine))
+        _migrate(engine)
     except (SQLAlchemyError, OSError) as error:
         engine.dispose()
         raise StoreError(f"results store {engine.url!r}: {error}") from error
@@ -91,6 +107,12 @@ def _connect_with_timeouts(dialect: Any, _record: Any, arguments: Any, parameter
     """Open a PostgreSQL connection with timeouts; None lets SQLAlchemy connect in its usual way."""
     if dialect.driver not in {"psycopg", "psycopg2"}:
         return None
+    if pooler := os.environ.get(POOLER_VARIABLE):
+        try:
+            parameters = _route_to_pooler(parameters, pooler)
+        except (OSError, UnicodeError) as error:
+            raise dialect.loaded_dbapi.OperationalError(f"cannot find the pooler {pooler}: {error}") from error
+
     if find_spec("psycopg") is None:  # the watchdog needs it for its probes
         return dialect.connect(*arguments, **(LIBPQ_TIMEOUTS | parameters))
     from rapid.stores.results.silent_server import WatchdogConnection, open_psycopg2  # only PostgreSQL needs the driver
@@ -99,6 +121,16 @@ def _connect_with_timeouts(dialect: Any, _record: Any, arguments: Any, parameter
         return open_psycopg2(dialect.loaded_dbapi, *arguments, **parameters)
     # Behind PgBouncer the next transaction may use another connection, which lacks our prepared statements.
     return WatchdogConnection.open(*arguments, **({"prepare_threshold": None} | parameters))
+
+
+def _route_to_pooler(parameters: dict[str, Any], pooler: str) -> dict[str, Any]:
+    """Return libpq's parameters with a pooler's present addresses. The host stays, because it selects the password."""
+    addresses = [str(entry[4][0]) for entry in socket.getaddrinfo(pooler, None, type=socket.SOCK_STREAM)]
+    routed = parameters | {"hostaddr": ",".join(addresses)}
+    for name in parameters.keys() & {"host", "port"}:  # libpq needs one for each address.
+        first = str(parameters[name]).partition(",")[0]
+        routed[name] = ",".join([first] * len(addresses))
+    return routed
 
 
 def _configure_sqlite(connection: Any, _record: Any) -> None:
@@ -117,37 +149,62 @@ def _read_revision(connection: sa.Connection) -> str | None:
 
 
 def _migrate(engine: sa.Engine) -> None:
+    """Migrate a database if it needs that. Raise `TimeoutError` if it stays in use for `BUSY_TIMEOUT_S`."""
+    deadline_s = time.monotonic() + BUSY_TIMEOUT_S
+    timer = threading.Event()
+    while time.monotonic() < deadline_s:
+        try:
+            if _try_migration(engine):
+                return
+            timer.wait(MIGRATION_POLL_S)
+        except DBAPIError as error:
+            code = getattr(error.orig, "sqlite_errorcode", 0) & 0xFF  # the higher bits give details
+            if code not in {sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED}:
+                raise
+            timer.wait(BUSY_RETRY_S)
+    raise TimeoutError("the database is locked, perhaps by a backup, so its tables cannot be upgraded yet")
+
+
+def _try_migration(engine: sa.Engine) -> bool:
+    """Return whether the database is at the newest migration now."""
     with engine.connect() as connection:
         revision = _read_revision(connection)
         missing_additions = find_missing_additions(connection)
     if revision == NEWEST_REVISION and not missing_additions:
-        return
+        return True
     if revision is not None and revision not in KNOWN_REVISIONS:
         engine.dispose()
         raise ConfigurationError("results_url", f"the database is at migration {revision}, newer than this software")
+
     with engine.begin() as connection:
         if engine.dialect.name == "postgresql":
-            connection.execute(sa.select(sa.func.pg_advisory_xact_lock(MIGRATION_LOCK)))
-        else:
-            # The check and the migration must be one transaction.
-            connection.exec_driver_sql("BEGIN IMMEDIATE")
-        revision = _read_revision(connection)
-        missing_additions = find_missing_additions(connection)
-        if revision != NEWEST_REVISION or missing_additions:  # no other role has migrated it meanwhile
-            migrate(connection, revision, missing_additions)
+            return _try_postgresql_migration(connection)
+        connection.exec_driver_sql("BEGIN IMMEDIATE")  # The check and the migration must be one transaction.
+        _apply_missing_migrations(connection)
+    return True
 
 
-def _retry_busy(action: Callable[[], None]) -> None:
-    """Repeat an action while another process switches the file to write-ahead logging."""
-    deadline = time.monotonic() + BUSY_TIMEOUT_S
-    timer = threading.Event()
-    while True:
-        try:
-            action()
-        except DBAPIError as error:
-            code = getattr(error.orig, "sqlite_errorcode", 0) & 0xFF  # the higher bits give details
-            if code not in {sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED} or time.monotonic() > deadline:
-                raise
-            timer.wait(BUSY_RETRY_S)
-        else:
-            return
+def _try_postgresql_migration(connection: sa.Connection) -> bool:
+    # Roles that waited for this lock would occupy all connections of a pooler.
+    if not connection.scalar(sa.select(sa.func.pg_try_advisory_xact_lock(MIGRATION_LOCK))):
+        return False
+
+    connection.exec_driver_sql(f"SET LOCAL lock_timeout = {MIGRATION_LOCK_TIMEOUT_MS}")
+    try:
+        with connection.begin_nested():
+            _apply_missing_migrations(connection)
+    except DBAPIError as error:
+        state = getattr(error.orig, "sqlstate", None) or getattr(error.orig, "pgcode", None)
+        if state not in LOCK_CONFLICT_STATES:
+            raise
+        # The tables are free again. The advisory lock is kept, or many starting roles would block them in turn.
+        threading.Event().wait(MIGRATION_PAUSE_S)
+        return False
+    return True
+
+
+def _apply_missing_migrations(connection: sa.Connection) -> None:
+    revision = _read_revision(connection)
+    missing_additions = find_missing_additions(connection)
+    if revision != NEWEST_REVISION or missing_additions:  # no other role has migrated it meanwhile
+        migrate(connection, revision, missing_additions)

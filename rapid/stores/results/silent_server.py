@@ -4,6 +4,8 @@ TCP keepalives (`LIBPQ_TIMEOUTS`) detect a server whose machine has died. A froz
 alive and never responds, so its statements look like slow ones. During a slow statement, a new connection therefore asks
 for the server's start time. If there is no response, or if another server responds, the waiting connections are shut down,
 which ends their statements with the usual error of a lost connection.
+
+A busy server is not unresponsive. It may refuse the new connection, and its pooler may keep the question in a queue.
 """
 
 import contextlib
@@ -18,6 +20,7 @@ from typing import Any, Self
 
 import psycopg
 import structlog
+from psycopg import pq
 from psycopg.conninfo import make_conninfo
 
 from rapid.stores.results.connection_timeouts import LIBPQ_TIMEOUTS
@@ -26,6 +29,9 @@ log = structlog.get_logger()
 
 SLOW_STATEMENT_S = 3.0
 """Duration of a statement after which its server is probed."""
+
+POOLER_QUEUE_TIMEOUT_S = 120.0
+"""Maximum wait for the first answer on a connection. It is PgBouncer's default for ``query_wait_timeout``."""
 
 
 class WatchdogConnection(psycopg.Connection[Any]):
@@ -136,9 +142,10 @@ def _shut_down(connection: psycopg.Connection[Any]) -> None:
 def _query_start_time(connection: psycopg.Connection[Any]) -> object:
     """Return when the server started.
 
-    The query has a timeout, because PgBouncer accepts connections even if the server behind it is frozen.
+    A frozen server accepts no connection, but a pooler in front of it does. Its clients cannot tell that from a queue,
+    until they have waited for longer than the pooler lets anybody queue.
     """
-    timeout = threading.Timer(LIBPQ_TIMEOUTS["connect_timeout"], _shut_down, (connection,))
+    timeout = threading.Timer(POOLER_QUEUE_TIMEOUT_S, _shut_down, (connection,))
     timeout.daemon = True
     timeout.start()
     try:
@@ -152,9 +159,16 @@ def _query_start_time(connection: psycopg.Connection[Any]) -> object:
 
 
 def _is_responding(address: str, start_time: object) -> bool:
-    """Return whether the same server accepts a new connection. After a failover, the address leads to another one."""
+    """Return whether the same server answers a new connection. After a failover, the address leads to another one."""
     try:
-        with contextlib.closing(psycopg.connect(address)) as connection:
+        connection = psycopg.connect(address)
+    except psycopg.errors.ConnectionTimeout:
+        return False
+    except psycopg.Error:  # A server that has no connection left says so.
+        return pq.PGconn.ping(address.encode()) == pq.Ping.OK
+
+    try:
+        with contextlib.closing(connection):
             return _query_start_time(connection) == start_time
     except psycopg.Error:
         return False

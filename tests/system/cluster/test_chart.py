@@ -20,6 +20,7 @@ from payloads.lsst_pipeline.butler_payload import ButlerPipelineConfig
 from rapid.base.http.access import Access, AccessSettings
 from rapid.board.dispatch.valkey import free_port
 from rapid.cli import app
+from rapid.client import RapidClient
 from rapid.config import read_table, unknown_variables
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.camera.store import load_camera
@@ -32,7 +33,7 @@ from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.system.cluster.elastic import ScalingPolicy
 from rapid.system.elastic import read_policies
 from rapid.system.settings import RoleSettings, make_settings
-from tests.cluster.chart import CHART, SUMMIT, VAULT, helm, make_secrets, needs_helm, render_chart
+from tests.cluster.chart import CHART, SUMMIT, VAULT, helm, make_secrets, needs_helm, read_script_url, render_chart
 from tests.cluster.manifests import K8S, OVERLAYS, list_pods, needs_kubectl, render
 from tests.support.failover import run_server
 from tests.support.neighbours import needs
@@ -157,7 +158,7 @@ def test_the_list_of_secrets_has_the_format_of_phalanx():
         (f"{POLICY},scalingPolicies[0].min_workers=51", "greater than max_workers"),
         (r"quota.request\.cpu=1", "request.cpu"),
         ("workers.science.replicas=null", "needs replicas"),
-        ("pooler.address=", "must be set"),
+        ("pooler.cluster=", "must be set"),
         ("pooler.address=10.43.0", "address"),
         ("files.pipelines.mine=pipelines: [", "mine is not valid YAML"),
         ("workers.science.resources.requests.memroy=1Gi", "memroy"),
@@ -424,9 +425,14 @@ def test_the_roles_and_the_neighbours_log_in_to_the_valkey_of_the_summit(tmp_pat
         for url in secrets["rapid-redis"].values():
             with redis.Redis.from_url(url.replace("rapid-valkey:6379", f"127.0.0.1:{port}")) as role:
                 assert role.ping()
+        script_url = read_script_url().replace("rapid-valkey.rapid:6379", f"127.0.0.1:{port}")
+        with RapidClient(script_url, "LSSTCam") as script:
+            assert script.request(exposures=[2026112000012]).ticket
         with redis.Redis("127.0.0.1", port, password=VAULT["redis-password"]) as ocps:
             assert ocps.lpush("LSSTCam-FROM-OCS_CWFS", "2026112000012") == 1
             assert ocps.lpush("LATISS-FROM-OCS_FOCUSSWEEP", "2026112000012") == 1
+    (admitted,) = find(objects, "NetworkPolicy", "rapid-valkey")[0]["spec"]["ingress"]
+    assert {"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "obssys"}}} in admitted["from"]
     assert len(find(objects, "Service", "redis-service")) == 1, "LATISS's pods keep the present system's Redis"
     objects = render_chart(*SUMMIT, "--set=neighbours.aliasNamespace=rapid-analysis")
     service, alias = find(objects, "Service", "redis-service")

@@ -9,6 +9,7 @@ import pytest
 import sqlalchemy as sa
 from lsst.daf.butler import Config
 
+from rapid.errors import StoreError
 from rapid.stores.results.engine import limit_postgresql_waits
 from rapid.stores.results.store import open_results
 from tests.cluster.chart import SUMMIT, needs_helm, read_pooler_parameters, render_chart
@@ -29,9 +30,9 @@ N_WORKERS = 189
 
 @pytest.fixture
 def pooled_url(postgres_url, monkeypatch) -> Iterator[str]:
-    """A URL whose host does not exist. As in the chart's pods, ``PGHOSTADDR`` leads to the pooler."""
+    """A URL whose host does not exist. As in the chart's pods, a setting leads to the pooler."""
     with serve_pgbouncer(postgres_url, parameters=read_pooler_parameters()) as url:
-        monkeypatch.setenv("PGHOSTADDR", "127.0.0.1")
+        monkeypatch.setenv("RAPID_POOLER_HOST", "localhost")
         yield url.replace("127.0.0.1", "postgres.invalid")
 
 
@@ -39,10 +40,27 @@ def test_the_poolers_of_the_summit_stay_within_the_budget():
     objects = render_chart(*SUMMIT)
     (pooler,) = (item["spec"] for item in objects if item["kind"] == "Pooler")
     (settings,) = (item["data"] for item in objects if item["metadata"]["name"] == "rapid-settings")
-    assert settings["PGHOSTADDR"] == pooler["serviceTemplate"]["spec"]["clusterIP"]
+    assert settings["RAPID_POOLER_HOST"] == "rapid-pooler.cloudnativepg.svc"
+    assert "serviceTemplate" not in pooler
     n_for_logins = 1
     n_per_instance = N_DATABASES * int(read_pooler_parameters()["max_db_connections"]) + n_for_logins
     assert pooler["instances"] * n_per_instance <= BUDGET
+
+
+def test_the_pooler_is_protected_like_a_head():
+    objects = {(item["kind"], item["metadata"]["name"]): item for item in render_chart(*SUMMIT)}
+    pooler, budget = objects["Pooler", "rapid-pooler"], objects["PodDisruptionBudget", "rapid-pooler"]
+    pod, head = pooler["spec"]["template"]["spec"], objects["Deployment", "rapid-head"]["spec"]["template"]["spec"]
+    assert (pod["priorityClassName"], pod["tolerations"]) == (head["priorityClassName"], head["tolerations"])
+    assert pod["containers"][0]["resources"]["requests"].keys() >= {"cpu", "memory"}
+    assert budget["metadata"] == pooler["metadata"]
+    assert budget["spec"]["selector"] == pod["topologySpreadConstraints"][0]["labelSelector"]
+
+
+def test_a_pooler_that_cannot_be_found_is_an_outage(postgres_url, monkeypatch):
+    monkeypatch.setenv("RAPID_POOLER_HOST", "no..name")
+    with pytest.raises(StoreError, match="cannot find the pooler"):
+        open_results(postgres_url)
 
 
 def test_all_workers_write_at_once_through_one_pooler(pooled_url):

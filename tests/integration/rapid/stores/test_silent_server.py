@@ -1,17 +1,21 @@
-"""A frozen PostgreSQL server, which keeps its connections open but never responds."""
+"""A frozen PostgreSQL server, which keeps its connections open but never responds, and a busy one."""
 
 import contextlib
+from concurrent.futures import ThreadPoolExecutor
 
+import psycopg
 import pytest
 import sqlalchemy as sa
 
 from rapid.errors import StoreError
 from rapid.outside.butler.lazy_import import daf_butler
+from rapid.stores.results import engine as engines
 from rapid.stores.results import schema, silent_server, sql
 from rapid.stores.results.store import open_results
 from tests.support.pgbouncer import serve_pgbouncer
 from tests.support.postgres import frozen, serve_postgres
 from tests.support.records import make_result, make_summary
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 
 @pytest.fixture(scope="module")
@@ -25,6 +29,7 @@ def server():
 def test_statements_on_a_frozen_server_end_and_later_ones_work(server, monkeypatch, through):
     monkeypatch.setattr(silent_server, "SLOW_STATEMENT_S", 0.5)
     monkeypatch.setitem(silent_server.LIBPQ_TIMEOUTS, "connect_timeout", 2)
+    monkeypatch.setattr(silent_server, "POOLER_QUEUE_TIMEOUT_S", 2)
     with through(server) as url, contextlib.closing(open_results(url)) as store:
         store.put_summary(make_summary(1))
         with frozen(server), pytest.raises(StoreError):
@@ -56,12 +61,39 @@ def test_the_engine_that_a_butler_makes_has_the_same_limits(server, monkeypatch,
     engine.dispose()
 
 
-def test_a_long_statement_on_a_responsive_server_continues(server, monkeypatch):
+def test_clients_wait_in_the_queue_of_a_pooler_that_has_no_room_for_a_probe(server, monkeypatch):
     monkeypatch.setattr(silent_server, "SLOW_STATEMENT_S", 0.2)
-    store = open_results(server)
-    with store.engine.connect() as connection:
-        assert connection.execute(sa.text("SELECT 7 FROM pg_sleep(2.5)")).scalar() == 7
-    store.close()
+    monkeypatch.setitem(silent_server.LIBPQ_TIMEOUTS, "connect_timeout", 2)
+    with (
+        serve_pgbouncer(server, parameters={"default_pool_size": "1", "max_client_conn": "2"}) as url,
+        contextlib.closing(open_results(url)) as store,
+        ThreadPoolExecutor() as other_client,
+    ):
+        with store.engine.begin() as connection:
+            connection.execute(sa.text("SELECT 1"))
+            queued = other_client.submit(store.ping)
+            assert connection.scalar(sa.text("SELECT 7 FROM pg_sleep(3)")) == 7
+        queued.result()
+
+
+def test_a_migration_gives_way_during_a_backup_and_succeeds_after_it(server, monkeypatch):
+    monkeypatch.setattr(engines, "MIGRATION_PAUSE_S", 0.2)
+    open_results(server).close()
+    with ThreadPoolExecutor() as new_roles, psycopg.connect(server, autocommit=True) as gather:
+        gather.execute("ALTER TABLE exposure_features DROP COLUMN summary_version")
+        gather.execute("DELETE FROM schema_addition WHERE name = 'versions of features'")
+        gather.execute(f"SET lock_timeout = '{TIMEOUT_S:.0f}s'")
+        with psycopg.connect(server) as backup:
+            backup.execute("LOCK TABLE exposure_features IN ACCESS SHARE MODE")  # as pg_dump does
+            starts = [new_roles.submit(open_results, server) for _ in range(3)]
+            waits = wait_until(lambda: gather.execute("SELECT locktype FROM pg_locks WHERE NOT granted").fetchall())
+            assert waits == [("relation",)], "the other roles wait without a transaction"
+            gather.execute("SELECT count(*) FROM exposure_features")
+            assert not any(start.done() for start in starts)
+
+        for start in starts:
+            start.result().close()
+        gather.execute("SELECT summary_version FROM exposure_features")
 
 
 def test_a_frozen_writer_loses_its_locks(server, monkeypatch):
