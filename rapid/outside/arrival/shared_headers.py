@@ -1,12 +1,12 @@
 """Spare the head most headers of an exposure, because the key of a Rubin raw already names its exposure and CCD.
 
-The first few science raws of each exposure are read. If they agree, the others are given the same metadata without being
-read. Whatever is unusual about an object or its exposure makes the head read it after all. The worker reads each header
+One science raw of each raft is read, because a whole raft can have stale headers. While they agree, the others are given
+the same metadata. Whatever is unusual about an object or its exposure makes the head read it after all. The worker reads each header
 in any case, and fails the job of a raw that is damaged or is not what its name says.
 """
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 
 from rapid.base.runtime.lru_cache import LruCache
@@ -28,7 +28,7 @@ EXPOSURE_KEYS = frozenset(
 """Header keys that have one value for a whole exposure. Rules can route by them without the header of each CCD."""
 
 N_SAMPLES = 3
-"""Number of headers that must agree. Single CCDs of real exposures have lacked the telescope's values."""
+"""Number of rafts that must agree before any header is shared. Single CCDs of real exposures have lacked the telescope's values."""
 
 SAMPLE_TIMEOUT_S = 0.5
 """Maximum time for which a raw waits for the samples [s], so that a slow object does not hold up its exposure."""
@@ -41,38 +41,40 @@ N_REMEMBERED_EXPOSURES = 40
 class _ExposureSample:
     """What is known about the science raws of one exposure in one folder."""
 
-    raws: list[RawHeader] = field(default_factory=list)
-    """The first headers that were read."""
+    raws: dict[str, RawHeader] = field(default_factory=dict)
+    """The first header that was read of each raft."""
     min_size_bytes: float = float("inf")
     """Size of the smallest raw that was read and found complete."""
     etags: dict[int, str] = field(default_factory=dict)
     """The ETag of each detector's raw, which shows when one is uploaded again."""
-    n_reading: int = 0
+    reading: list[str] = field(default_factory=list)
+    """The raft of each raw that is being read."""
     is_disputed: bool = False
     """Whether all further headers must be read."""
 
-    @property
-    def is_confirmed(self) -> bool:
-        """Whether the headers that were read speak for the other raws."""
-        return len(self.raws) >= N_SAMPLES and not self.is_disputed
+    def speaks_for(self, raft: str) -> bool:
+        """Return whether the headers that were read speak for the other raws of a raft."""
+        return self._is_enough(self.raws, raft)
 
-    @property
-    def is_awaiting_reads(self) -> bool:
-        """Whether the reads that are under way can confirm the sample, so that no other raw needs to be read."""
-        return not self.is_disputed and len(self.raws) < N_SAMPLES <= len(self.raws) + self.n_reading
+    def is_awaiting_reads(self, raft: str) -> bool:
+        """Return whether the reads that are under way can spare a raft another one."""
+        return not self.speaks_for(raft) and self._is_enough({*self.raws, *self.reading}, raft)
+
+    def _is_enough(self, sampled_rafts: Collection[str], raft: str) -> bool:
+        return not self.is_disputed and raft in sampled_rafts and len(sampled_rafts) >= N_SAMPLES
 
     def looks_complete(self, size_bytes: int) -> bool:
         """Return whether a raw has a whole number of FITS blocks, and is not much smaller than the complete ones."""
         return size_bytes % BLOCK_BYTES == 0 and size_bytes >= MIN_SIZE_FRACTION * self.min_size_bytes
 
-    def add(self, raw: RawHeader, size_bytes: int) -> None:
+    def add(self, raw: RawHeader, raft: str, size_bytes: int) -> None:
         """Add a raw that was read, and compare it with the first one."""
         self.min_size_bytes = min(self.min_size_bytes, size_bytes)
-        if len(self.raws) < N_SAMPLES:
-            self.raws.append(raw)
+        self.raws.setdefault(raft, raw)
+        first = next(iter(self.raws.values()))
 
         is_incomplete = raw.info.image_type.is_sky and raw.info.lacks_telescope
-        if is_incomplete or _list_exposure_values(raw) != _list_exposure_values(self.raws[0]):
+        if is_incomplete or _list_exposure_values(raw) != _list_exposure_values(first):
             self.is_disputed = True
 
 
@@ -100,23 +102,23 @@ class SharedHeaders:
             self._samples[prefix] = sample
             if sample.etags.setdefault(detector.id, version.mtime_or_etag) != version.mtime_or_etag:
                 sample.is_disputed = True  # The exposure may have been taken again under the same name.
-            self._changed.wait_for(lambda: not sample.is_awaiting_reads, SAMPLE_TIMEOUT_S)
-            if sample.is_confirmed and sample.looks_complete(version.size_bytes):
-                return _share_header(sample.raws[0], version.uri, detector)
-            sample.n_reading += 1
+            self._changed.wait_for(lambda: not sample.is_awaiting_reads(detector.raft), SAMPLE_TIMEOUT_S)
+            if sample.speaks_for(detector.raft) and sample.looks_complete(version.size_bytes):
+                return _share_header(sample.raws[detector.raft], version.uri, detector)
+            sample.reading.append(detector.raft)
 
         try:
             raw = read()
             is_as_named = (raw.info.exposure_id, raw.info.detector) == (name.exposure_id, detector.id)
             with self._changed:
                 if is_as_named and not raw.info.is_guider:
-                    sample.add(raw, version.size_bytes)
+                    sample.add(raw, detector.raft, version.size_bytes)
                 else:
                     sample.is_disputed = True
             return raw
         finally:
             with self._changed:
-                sample.n_reading -= 1
+                sample.reading.remove(detector.raft)
                 self._changed.notify_all()
 
 

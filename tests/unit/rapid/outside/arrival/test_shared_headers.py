@@ -1,5 +1,6 @@
 """A few headers stand for an exposure only while nothing about its raws is unusual."""
 
+import random
 import threading
 from concurrent.futures import ThreadPoolExecutor
 
@@ -16,7 +17,8 @@ from rapid.outside.arrival.shared_headers import N_SAMPLES, SharedHeaders
 from tests.support.waiting import TIMEOUT_S
 
 CAMERA = load_camera("LSSTCam")
-NAMES = [CAMERA.by_id[number].name for number in sorted(CAMERA.science_ids)]
+ALL_NAMES = [CAMERA.by_id[number].name for number in sorted(CAMERA.science_ids)]
+NAMES = [f"{raft}_{slot}" for slot in ("S00", "S01", "S02") for raft in ("R21", "R22", "R23")]
 OBS_ID = "MC_O_20261120_000007"
 SIZE_BYTES = 1000 * BLOCK_BYTES
 CARDS = {
@@ -67,14 +69,24 @@ def confirmed(uploads):
     return uploads
 
 
-def test_a_burst_of_raws_needs_three_headers(uploads, monkeypatch):
+def test_a_burst_of_raws_needs_one_header_of_each_raft(uploads, monkeypatch):
     monkeypatch.setattr("rapid.outside.arrival.shared_headers.SAMPLE_TIMEOUT_S", TIMEOUT_S)
+    for name in NAMES[:N_SAMPLES]:
+        uploads.add(name)
     with ThreadPoolExecutor(14) as pool:
-        raws = list(pool.map(uploads.add, NAMES))
-    assert len(uploads.read_names) == N_SAMPLES
-    assert [raw.info.detector_name for raw in raws] == NAMES
+        raws = list(pool.map(uploads.add, ALL_NAMES))
+    assert len(uploads.read_names) == 21
+    assert [raw.info.detector_name for raw in raws] == ALL_NAMES
     assert [raw.info.detector for raw in raws] == sorted(CAMERA.science_ids)
     assert {(raw.info.exposure_id, raw.header["PROGRAM"]) for raw in raws} == {(2026112000007, "BLOCK-365")}
+
+
+@pytest.mark.parametrize("names", [ALL_NAMES, ALL_NAMES[::-1], random.Random(1).sample(ALL_NAMES, 189)])
+def test_a_stale_raft_is_outvoted_and_reported_in_any_order(uploads, names):
+    cards_by_raft = {"R01": {"FILTER": "g_6"}}
+    info = HeaderVote(uploads.add(name, cards=cards_by_raft.get(name[:3])) for name in names).info
+    assert info.physical_filter == "r_57"
+    assert "disagree on the filter" in info.header_conflicts["filter"]
 
 
 def test_a_shared_header_has_no_value_of_another_ccd(confirmed):
@@ -92,7 +104,7 @@ def test_a_header_that_was_read_speaks_for_the_exposure(uploads):
 @pytest.mark.parametrize("position", range(N_SAMPLES))
 @pytest.mark.parametrize(
     "cards",
-    [NO_TELESCOPE, {"FILTER": "g_6"}, {"OBSANNOT": "other"}, {"OBSID": "MC_O_20261120_000008"}, {"RAFTBAY": "R22"}],
+    [NO_TELESCOPE, {"FILTER": "g_6"}, {"OBSANNOT": "other"}, {"OBSID": "MC_O_20261120_000008"}, {"RAFTBAY": "R11"}],
     ids=["no telescope", "stale filter", "another routing key", "another exposure", "another CCD"],
 )
 def test_one_odd_sample_has_all_headers_read(uploads, position, cards):
