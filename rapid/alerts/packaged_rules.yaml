@@ -206,10 +206,10 @@
   action: Set it to noeviction.
 
 - name: board_lost_data
-  description: It fires for half an hour after Redis has lost its data and the control state was restored.
+  description: It fires for half an hour after Redis has lost its data, or the roles have moved to a new server.
   system: n_recent_data_losses
   when: {min: 1}
-  message: "Redis has lost its data. Jobs, accepted requests and control settings were restored at {detail}."
+  message: "Redis has lost its data, or was replaced. Jobs, accepted requests and control settings were restored at {detail}."
   action: Check the Control page for the last change, and submit again any request that was not yet accepted.
 
 - name: rules_without_data

@@ -16,7 +16,9 @@ from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set
 from rapid.board.control.store import AsyncControlStore
+from rapid.board.dispatch.address_watch import count_moves
 from rapid.board.dispatch.board import AsyncJobQueue
+from rapid.board.dispatch.data_loss import read_data_id, record_data_loss
 from rapid.board.dispatch.leadership import Leadership
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
@@ -93,6 +95,7 @@ class Head:
         self._enqueued_raws = enqueued_raws or EnqueuedRawsStore(camera, results)
         self._metrics = metrics or get_served_metrics(HeadMetrics)
         self._settings = services or ServiceSettings()
+        self._known_data: tuple[bytes, int] | None = None
         self.ready = asyncio.Event()
 
     async def run(self, stop: asyncio.Event) -> None:
@@ -106,6 +109,7 @@ class Head:
                     if not self.ready.is_set():
                         await self._job_queue.load_lua_functions()
                         self.ready.set()
+                    await self._notice_data_loss()
                     if not await self._leadership.take():
                         await run_unless_set(stop, work=self._leadership.wait_until_free())
                         continue
@@ -116,6 +120,13 @@ class Head:
         finally:
             stopped.cancel()
             log.info("head stopped")
+
+    async def _notice_data_loss(self) -> None:
+        """Record a loss if Redis was emptied or replaced since the last election. Either ends the leader's term."""
+        data = await self._job_queue.execute(read_data_id), count_moves(self._job_queue.connection.url)
+        if self._known_data not in {None, data}:
+            await self._job_queue.execute(record_data_loss)
+        self._known_data = data
 
     async def _run_as_leader(self, fencing_token: int, stopped: asyncio.Task[bool], outage: Outage) -> None:
         """Run the leader's tasks until one of them ends, the leadership is lost, or the head is stopped.

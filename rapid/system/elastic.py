@@ -15,6 +15,7 @@ from rapid.base.http.health import HealthChecks, serve_health
 from rapid.base.text.known_names import find_misspelled
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
+from rapid.board.dispatch.address_watch import watch_address
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -114,7 +115,7 @@ def run_elastic(
             replace_pods(cluster, dry_run=dry_run, report=report)
     else:
         pods_thread.start()
-    with _serve_health_in_thread(job_queue, metrics_port, metrics_host):
+    with watch_address(job_queue.connection.url), _serve_health_in_thread(job_queue, metrics_port, metrics_host):
         _run_control_loop(controller, interval_s=interval_s, once=once, stop=stop, report=report)
 
 

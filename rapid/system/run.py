@@ -7,6 +7,7 @@ display restarts in half the time.
 import asyncio
 import os
 from collections.abc import Callable
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -123,6 +124,7 @@ async def run_head(
     from rapid.head.exposures import EnqueuedRawsStore
     from rapid.head.requests.analysis_messages import AnalysisSettings
     from rapid.head.role import Head
+    from rapid.head.services.notifications import forward_to_leader
     from rapid.head.services.protocol import ServiceSettings
     from rapid.outside.arrival.bucket import BucketSource
     from rapid.outside.arrival.recent_nights import RecentNightsSource
@@ -143,19 +145,19 @@ async def run_head(
     )
     source = source or _open_source(settings, camera, enqueued_raws, get_oldest_night)
     # Bucket notifications arrive over HTTP at /notify, on the port of the health endpoints; listings find any that were missed.
-    routers: tuple[APIRouter, ...] = ()
-    raws_relay = None
-    if isinstance(source, BucketSource | MergedSource):
-        from rapid.outside.arrival.webhook import notify_router
-
-        routers = (notify_router(source),)
-        raws_relay = make_raws_relay(settings, camera, source)
+    notified = source if isinstance(source, BucketSource | MergedSource) else None
+    raws_relay = make_raws_relay(settings, camera, notified) if notified else None
     buckets = list_buckets(source)
     if get_oldest_night:
         source = RecentNightsSource(source, get_oldest_night)
-    async with open_async_job_queue(settings, stop) as job_queue:
+    async with open_async_job_queue(settings, stop, is_head=True) as job_queue:
         await job_queue.connection.run(store_definition(camera.name))
         announcements = VisitAnnouncements(camera.name, job_queue)
+        routers: tuple[APIRouter, ...] = ()
+        if notified:
+            from rapid.outside.arrival.webhook import notify_router
+
+            routers = (notify_router(notified, partial(forward_to_leader, job_queue, buckets)),)
         if settings.metrics_port:
             from rapid.head.visit_routes import visit_router
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, TypeVar
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.store_probe import StoreProbe, exit_if_store_is_unresponsive
 from rapid.base.runtime.tasks import background_tasks
+from rapid.board.dispatch.address_watch import watch_address
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import StoreError
 from rapid.system.camera import load_and_register_camera
@@ -64,7 +65,7 @@ def stop_on_signals() -> asyncio.Event:
 
 @contextlib.asynccontextmanager
 async def open_async_job_queue(
-    settings: RoleSettings, stop: asyncio.Event | None = None
+    settings: RoleSettings, stop: asyncio.Event | None = None, *, is_head: bool = False
 ) -> AsyncIterator[AsyncJobQueue]:
     """Open the job queue of the camera in the settings, and close it at the end of the ``with`` block."""
     camera = load_and_register_camera(settings.camera)
@@ -79,7 +80,8 @@ async def open_async_job_queue(
     )
     job_queue.connection.closing = stop or asyncio.Event()  # a stopping role does not wait for Redis
     try:
-        yield job_queue
+        with watch_address(settings.redis_url, is_head=is_head):
+            yield job_queue
     finally:
         await job_queue.close()
 

@@ -6,7 +6,6 @@ database. Each newly elected head compares the two copies, and restores the stat
 
 import asyncio
 import contextlib
-from datetime import UTC, datetime
 
 import structlog
 
@@ -14,6 +13,7 @@ from rapid.base.runtime.outage import Outage
 from rapid.board.control.decide import decide_restoration, make_repair_patch, reconstruct_states
 from rapid.board.control.models import ControlChange, ControlDocument, ControlState
 from rapid.board.control.store import MAX_LOG_ENTRIES, AsyncControlStore
+from rapid.board.dispatch.data_loss import record_data_loss
 from rapid.errors import RapidError, StoreError
 from rapid.stores.results.control_log import ControlChangeRecord, ControlLog
 
@@ -30,18 +30,12 @@ class ControlBackup:
     ----------
     changes
         The log of all changes in the results store.
-
-    Attributes
-    ----------
-    restored_at : datetime or None
-        When this process last restored the state. An alert reports it, because Redis may have held a newer change.
     """
 
     def __init__(self, store: AsyncControlStore, changes: ControlLog) -> None:
         self._redis_store = store
         self._change_log = changes
         self._stored_version = 0
-        self.restored_at: datetime | None = None
 
     async def restore(self) -> ControlDocument:
         """Restore the state if Redis has lost it, and reset fields that are no longer valid.
@@ -78,7 +72,7 @@ class ControlBackup:
             expected_version = redis_document.version if redis_document is not None else -1
             if await self._redis_store.restore(expected_version, restoration.document, restoration.changes):
                 log.warning("control state restored", version=restoration.document.version)
-                self.restored_at = datetime.now(UTC)
+                await self._redis_store.connection.run(record_data_loss(self._redis_store.prefix))
         document = await self._repair(await self._redis_store.read())
         await self._store_changes(document)
         return document

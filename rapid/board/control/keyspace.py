@@ -16,6 +16,7 @@ from redis.exceptions import RedisError
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.board.dispatch.address import list_clients, open_client, parse_redis_url
+from rapid.board.dispatch.address_watch import count_moves
 from rapid.errors import StoreError
 
 log = structlog.get_logger()
@@ -44,6 +45,7 @@ class KeyspaceListener:
     """
 
     def __init__(self, url: str, pattern: str) -> None:
+        self._url = url
         # No socket_timeout: redis-py would then wrap each send in `asyncio.wait_for`, which may lose a cancellation.
         self._client: Any = open_client(
             redis.asyncio,
@@ -77,11 +79,13 @@ class KeyspaceListener:
                     outage.record_success()
                     async for key in self._read_keys(subscription):
                         yield key
+                await self._client.connection_pool.disconnect()  # The address leads to a new server.
             except (RedisError, TimeoutError) as error:
                 await outage.back_off(StoreError(str(error)))
 
     async def _read_keys(self, subscription: Any) -> AsyncIterator[str]:
-        while True:
+        n_moves = count_moves(self._url)
+        while count_moves(self._url) == n_moves:
             async with reply_timeout(2 * READ_TIMEOUT_S):  # it reconnects by itself
                 message = await subscription.get_message(timeout=READ_TIMEOUT_S)
             if message is None:

@@ -23,6 +23,7 @@ from redis.exceptions import TimeoutError as RedisTimeoutError
 from rapid.base.runtime.backoff import backoff_delays, wait_for_event
 from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.board.dispatch.address import list_clients, open_client, parse_redis_url
+from rapid.board.dispatch.address_watch import count_moves
 from rapid.board.dispatch.library import VERSION, is_loaded, library_source
 from rapid.board.dispatch.redis_errors import (
     FAILOVER_ERRORS,
@@ -90,6 +91,8 @@ class _Connection:
 
     def __init__(self, url: str, *, outage_s: float) -> None:
         self._urls = parse_redis_url(url)
+        self.url = url
+        self._n_moves = count_moves(url)
         self._host_index = 0
         self._is_redirected = False
         self._client = self._open_client()
@@ -151,6 +154,10 @@ class _Connection:
         delays: Iterator[float] | None = None
         was_redirected = False
         while True:
+            if self._n_moves != count_moves(self.url):
+                self._n_moves = count_moves(self.url)
+                yield _ReplaceClient(self._open_client())
+
             client = self._client
             try:
                 return (yield command)

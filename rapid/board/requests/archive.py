@@ -57,6 +57,13 @@ class RequestArchive(SqlStore):
         """Return requests, newest first."""
         return self._select(camera, limit=limit)
 
+    def list_ended_ids(self, camera: str, limit: int) -> list[str]:
+        """Return the ids of the requests that have ended, newest first."""
+        columns = schema.request.c
+        ended = sa.select(columns.request_id).where(columns.camera == camera, ~columns.is_open)
+        newest = ended.order_by(columns.created_ms.desc(), columns.id.desc()).limit(limit)
+        return [row.request_id for row in self._fetch(newest)]
+
     def campaigns(self, camera: str, limit: int) -> list[RequestRecord]:
         """Return the requests that select a campaign, newest first."""
         campaign = schema.request.c.document[("spec", "select", "campaign")]

@@ -360,6 +360,12 @@ class RequestCommands:
         return sorted(item.decode() for item in ids)
 
     @operation
+    def list_accepted_ids(self) -> RedisOperation[list[str]]:
+        """Return the ids of the newest accepted requests, whether or not they have ended."""
+        ids = yield Command(("ZRANGE", f"{self.prefix}requests_recent", 0, -1))
+        return [item.decode() for item in ids]
+
+    @operation
     def collect_pushed(self, list_key: str, *, door: str, kind: str, timeout_s: float = 60.0) -> RedisOperation[int]:
         """Wait for values that a script pushes to a list, and move them into the inbox; return their number."""
         deadline = time.monotonic() + timeout_s

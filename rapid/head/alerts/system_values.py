@@ -18,9 +18,6 @@ from rapid.stores.results.store import ResultsStore
 MAX_ALARM_AGE = timedelta(days=7)
 """Maximum age of a trend alarm (a slow change over several nights) that raises an alert. Older ones are only shown."""
 
-MAX_DATA_LOSS_AGE = timedelta(minutes=30)
-"""Time for which a loss of Redis's data is reported. It outlasts an observer's break."""
-
 KIND_NAMES = {DetectorPurpose.SCIENCE: "science CCDs", DetectorPurpose.WAVEFRONT: "wavefront sensors"}
 """The kinds that are checked. Guiders are not, because they write files only while they guide."""
 
@@ -37,7 +34,7 @@ def read_eviction_policy() -> RedisOperation[str]:
 
 def measure_data_loss(restored_at: datetime | None, now: datetime) -> Reading:
     """Return 1 and the time of the restoration if Redis has lost its data recently, and otherwise 0."""
-    if restored_at is None or now - restored_at > MAX_DATA_LOSS_AGE:
+    if restored_at is None:
         return Reading(at=now, value=0)
     return Reading(at=now, value=1, detail=f"{restored_at:%H:%M:%S} UTC")
 

@@ -15,6 +15,7 @@ from rapid.alerts.monitor import AlertMonitor
 from rapid.alerts.rules import AlertRule, SystemValue
 from rapid.base.runtime.tasks import run_until_first_ends
 from rapid.base.text.plain_text import one_line
+from rapid.board.dispatch.data_loss import read_data_loss
 from rapid.board.dispatch.event_feed import EventSubscription
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.waiting import count_overdue_summaries
@@ -71,7 +72,6 @@ class AlertService(LeaderService):
         self._night_states = NightStateStore(context.results.engine)
         self._settings = settings
         self._recent_exposures = context.exposures
-        self._control_backup = context.settings.control_backup
         self._monitor = AlertMonitor(context.camera, settings.rules, now=datetime.now(UTC))
         self._missing_exposure_finder = MissingExposureFinder(
             context.camera, context.results, self._recent_exposures, missing_after_s=settings.missing_after_s
@@ -264,9 +264,8 @@ class AlertService(LeaderService):
                         SystemValue.EVICTION_POLICY, await self._job_queue.connection.run(read_eviction_policy())
                     )
                     can_query_config = True
-            if self._control_backup is not None:
-                data_loss = measure_data_loss(self._control_backup.restored_at, now)
-                self._monitor.engine.set_system_value(SystemValue.N_RECENT_DATA_LOSSES, {"": data_loss})
+            data_loss = measure_data_loss(await self._job_queue.execute(read_data_loss), now)
+            self._monitor.engine.set_system_value(SystemValue.N_RECENT_DATA_LOSSES, {"": data_loss})
             if time.monotonic() >= grace_end_s:
                 await self._read_night_state()  # in case its event was lost
                 visits = await self._job_queue.execute(get_announced, N_ANNOUNCED_VISITS)

@@ -17,7 +17,7 @@ import structlog
 from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.redis_operation import is_on_cluster
 from rapid.board.requests.checks import check_run, check_spec
-from rapid.board.requests.commands import REDIS_RETENTION_MS, InboxEntry
+from rapid.board.requests.commands import PUSHED_ANSWER_TTL_MS, REDIS_RETENTION_MS, InboxEntry
 from rapid.board.requests.errors import QueueFullError, to_request_fault
 from rapid.board.requests.models import RequestFault, RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST, PushedList, answer_key, list_spellings, read_pushed
@@ -86,7 +86,7 @@ class RequestIntake:
         """Restore the requests that Redis has lost, and continue those that have not ended."""
         open_records = await asyncio.to_thread(self._archive.open_records, self._context.camera.name)
         ids_in_redis = set(await self._request_queue.open_ids())
-        is_redis_empty = not await self._request_queue.recent(1)
+        await self._restore_ended(open_records)
         for archived_record in open_records:
             record = await self._read_or_none(archived_record.request_id)
             if record is not None and record.state.is_final:
@@ -97,15 +97,24 @@ class RequestIntake:
             await self._resume(record)
             if archived_record.request_id not in ids_in_redis:
                 await self._request_queue.put(record, lead_token=self._context.fencing_token)
-        if is_redis_empty:
-            recent_records = await asyncio.to_thread(
-                self._archive.recent, self._context.camera.name, N_RESTORED_REQUESTS
-            )
-            for record in reversed(recent_records):
-                if record.state.is_final:
-                    await self._request_queue.put(record, lead_token=self._context.fencing_token)
         if open_records:
             log.info("requests resumed", n_open=len(self._open_requests))
+
+    async def _restore_ended(self, open_records: list[RequestRecord]) -> None:
+        """Restore the recent requests that have ended and that Redis lacks, with the answers for their scripts."""
+        camera, now_ms = self._context.camera.name, await self._job_queue.now_ms()
+        ended_ids = await asyncio.to_thread(self._archive.list_ended_ids, camera, N_RESTORED_REQUESTS)
+        known_ids = set(await self._request_queue.list_accepted_ids())
+        lost_ids = [request_id for request_id in reversed(ended_ids) if request_id not in known_ids]
+        # A script that has pushed the same value again waits for the new answer.
+        awaited_keys = {record.outside.get(ANSWER_KEY_FIELD) for record in open_records}
+
+        for request_id in lost_ids:
+            if record := await asyncio.to_thread(self._archive.get, camera, request_id):
+                has_expired = now_ms - (record.finished_ms or 0) > PUSHED_ANSWER_TTL_MS
+                if not has_expired and record.outside.get(ANSWER_KEY_FIELD) not in awaited_keys:
+                    await self._open_requests.answer_pushed_request(record)
+                await self._request_queue.put(record, lead_token=self._context.fencing_token)
 
     async def _read_or_none(self, request_id: str) -> RequestRecord | None:
         with contextlib.suppress(RapidError):
@@ -275,7 +284,7 @@ class RequestIntake:
         )
         handler = make_request_handler(record, detectors, self._context)
         await handler.find_exposures(now_ms)
-        await asyncio.to_thread(self._archive.put, record)
+        await asyncio.to_thread(self._archive.put, record.model_copy(update={"members": handler.fixed_members}))
         self._open_requests.add(handler)
         await self._request_queue.put(
             record, lead_token=self._context.fencing_token, counter="requests_accepted", dealt_with=(entry.entry_id,)

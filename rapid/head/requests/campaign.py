@@ -16,6 +16,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.board.campaign.plan import CampaignExposure, choose_exposures, read_metadata
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.answers import RequestAnswer
+from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.campaigns import MAX_REPORTED, CampaignAnswer
 from rapid.board.requests.completion import format_names
 from rapid.board.requests.models import Progress, RequestFault, RequestPriority, RequestRecord, RequestState
@@ -121,6 +122,12 @@ class CampaignRequestHandler(RequestHandler):
         chosen = await asyncio.to_thread(
             choose_exposures, select, results=context.results, camera=context.camera.name, listing=context.listing
         )
+        archive = RequestArchive(context.results.engine)
+        accepted = await asyncio.to_thread(archive.get, context.camera.name, self.record.request_id)
+        if accepted is not None and (members := set(accepted.members)):  # The nights may have grown since.
+            chosen = [candidate for candidate in chosen if candidate.exposure_id in members]
+
+        self.fixed_members = tuple(candidate.exposure_id for candidate in chosen)
         self._n_exposures = len(chosen)
         self._nights = tuple(sorted({candidate.day_obs for candidate in chosen}))
         self._pending_exposures = chosen[::-1]  # reversed, because exposures are popped from the end
@@ -190,6 +197,10 @@ class CampaignRequestHandler(RequestHandler):
         listing = self._context.listing
         if arrived_exposure is not None and listing is None:
             return arrived_exposure
+        if arrived_exposure is not None and not candidate.image_type:  # It has no summary yet.
+            candidate.image_type = arrived_exposure.image_type
+            candidate.info = dict(arrived_exposure.info)
+
         # The head drops the headers of old raws, so one may have to be read again.
         header = dict(arrived_exposure.header) if arrived_exposure is not None and arrived_exposure.header else None
         if listing is not None and header is None:
@@ -308,7 +319,7 @@ class CampaignRequestHandler(RequestHandler):
             exposures_of=self._n_exposures or None,
         )
         state = RequestState.RUNNING if has_started else RequestState.ACCEPTED
-        return self._make_record(now_ms, state, has_started=has_started, progress=progress)
+        return self._make_record(now_ms, state, has_started=has_started, progress=progress, members=())
 
     @property
     def _n_ended(self) -> int:

@@ -55,6 +55,9 @@ class RequestHandler(ABC):
         The batches whose events it receives, by id.
     has_more_work
         Whether `advance` returned early to let other requests proceed, and must be called again soon.
+    fixed_members
+        The exposures, if they are chosen once and for all at the acceptance. Only the archived record has them, because
+        they are too many to be published with each change.
     state, answer
         The state while the request is open, and its answer. They are unused if a subclass overrides `as_record`.
     task
@@ -71,6 +74,7 @@ class RequestHandler(ABC):
         self.final_outcome: tuple[RequestState, RequestFault | None] | None = None
         self.tracked_batches: Mapping[str, TrackedBatch] = {}
         self.has_more_work = False
+        self.fixed_members: tuple[int, ...] = ()
         self.answer: RequestAnswer | None = None
         self.task: asyncio.Task[RequestFault | None] | None = None
         self.schedule_advance: Callable[[], None] = lambda: None

@@ -11,6 +11,7 @@ from rapid.head.services.failures import FailureRecorder
 from rapid.head.services.gaia_fields import GaiaPrefetcher
 from rapid.head.services.lost_results import LostResultRestorer
 from rapid.head.services.moved_raws import MovedRawsService
+from rapid.head.services.notifications import ForwardedNotifications
 from rapid.head.services.protocol import LeaderService
 
 SERVICES: tuple[type[LeaderService], ...] = (
@@ -23,6 +24,7 @@ SERVICES: tuple[type[LeaderService], ...] = (
     LostResultRestorer,
     AfterburnerScheduler,
     MovedRawsService,
+    ForwardedNotifications,
     GaiaPrefetcher,
     CalibBuilder,
     IdleCleanup,

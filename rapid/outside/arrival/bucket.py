@@ -155,6 +155,11 @@ class BucketSource:
         """
         return notify_buckets([self], body, secret=self._secret, presented_secret=presented_secret)
 
+    @property
+    def is_watching(self) -> bool:
+        """Whether `arrivals` is running."""
+        return self._watcher is not None
+
     def watches(self, event: ObjectCreated) -> bool:
         """Return whether a new object is a raw or a sidecar in the watched location."""
         prefix = f"{self.location.path}/" if self.location.path else ""

@@ -1,6 +1,7 @@
 """The HTTP endpoint for bucket notifications."""
 
 import asyncio
+from collections.abc import Awaitable, Callable
 
 from fastapi import APIRouter, Request
 
@@ -11,11 +12,18 @@ from rapid.outside.arrival.notification import MAX_BODY_BYTES
 from rapid.outside.arrival.source import MergedSource
 
 
-def notify_router(source: BucketSource | MergedSource) -> APIRouter:
+def notify_router(
+    source: BucketSource | MergedSource, forward: Callable[[bytes], Awaitable[None]] | None = None
+) -> APIRouter:
     """Return a router with one POST route that takes S3 event notifications.
 
     The route reports success even for invalid records. After an error response the S3 server would queue the
     notification, and once its queue is full it refuses uploads. Only a missing or wrong secret gives an error, 401 or 403.
+
+    Parameters
+    ----------
+    forward
+        Called with each accepted notification, for another process that may be watching the bucket instead.
     """
     router = APIRouter()
 
@@ -26,6 +34,8 @@ def notify_router(source: BucketSource | MergedSource) -> APIRouter:
         receipt = await asyncio.to_thread(source.notify, body, presented_secret=extract_secret(request))
         if receipt.n_refused and not receipt.n_taken:
             raise make_wrong_secret_error(request, body)
+        if forward is not None and receipt.n_taken:
+            await forward(body)
         return {"taken": receipt.n_taken, "ignored": receipt.n_ignored, "bad": receipt.n_bad}
 
     return router

@@ -205,6 +205,31 @@ async def test_a_campaign_can_be_resumed_after_redis_has_lost_it(stage, raws, cl
     assert (await again.wait(TIMEOUT_S)).campaign.n_results == 27
 
 
+@pytest.mark.parametrize("is_flushed", [False, True])
+async def test_the_next_leader_adds_no_later_exposure_to_a_campaign(stage, raws, client, is_flushed):
+    await night(stage, raws, n=1)
+    request = await start(stage)
+    await stage.wait_for_state(request, "running")
+    await stage.kill()
+    put_raws(stage, raws, 2)
+    if is_flushed:
+        client.flushall()
+
+    await stage.become_leader(listing=RawListing(str(raws), stage.camera))
+    await work_until_done(stage, request)
+    campaign = (await request.wait(TIMEOUT_S)).campaign
+    assert (campaign.n_exposures, campaign.not_done) == (1, {})
+
+
+async def test_a_campaign_processes_an_exposure_that_has_arrived_but_has_no_summary(stage, raws):
+    await start_with_listing(stage, raws)
+    await stage.take(1)
+    put_raws(stage, raws, 1)
+    request = await start(stage)
+    await work_until_done(stage, request)
+    assert (await request.wait(TIMEOUT_S)).campaign.n_results == 9
+
+
 async def test_resuming_a_finished_campaign_does_nothing_and_a_running_one_is_refused(stage, raws):
     await night(stage, raws)
     request = await start(stage)

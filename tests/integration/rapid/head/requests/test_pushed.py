@@ -65,6 +65,11 @@ async def test_a_sweep_of_three_is_answered_beside_its_list_however_the_camera_i
     assert answer["answer"]["focus"]["best_focus_mm"] == pytest.approx(0.02, abs=0.005)
     assert answer["answer"]["focus"]["is_error_assumed"] is True
 
+    await stage.kill()
+    client.flushall()
+    await stage.become_leader()
+    assert json.loads(client.lindex(key, 0)) == answer, "the answer survives an empty Redis"
+
 
 async def test_the_request_of_the_active_optics_is_read_and_selects_the_corners(client, stage):
     push_as_the_ocs_does(client, {"SmallCam9-FROM-OCS_CWFS": str(exposure(1))})

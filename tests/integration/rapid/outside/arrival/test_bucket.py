@@ -4,6 +4,7 @@ import io
 import json
 import os
 import threading
+from functools import partial
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import httpx
@@ -12,7 +13,11 @@ from astropy.io import fits
 from fastapi import FastAPI
 from httpx import ASGITransport
 
+from rapid.base.runtime.tasks import background_tasks
+from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
+from rapid.head.services.notifications import ForwardedNotifications, forward_to_leader
+from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.ingest.inspect_raw import inspect_raw
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.bucket_listing import ListedObject, list_all_objects, list_newest_objects
@@ -22,6 +27,7 @@ from rapid.outside.arrival.webhook import notify_router
 from rapid.stores.products.s3 import S3Store, parse_store_url
 from tests.support.raws import make_raw, raw_name
 from tests.support.s3 import serve_s3
+from tests.support.valkey import serve_valkey
 
 DAY = 20261120 * 100_000
 
@@ -374,11 +380,24 @@ def test_a_response_that_is_not_from_an_s3_server_is_a_store_error(s3_server, ls
         server.server_close()
 
 
-async def post(source, body: bytes) -> httpx.Response:
+async def post(source, body: bytes, forward=None) -> httpx.Response:
     app = FastAPI()
-    app.include_router(notify_router(source))
+    app.include_router(notify_router(source, forward))
     async with httpx.AsyncClient(transport=ASGITransport(app), base_url="http://test") as client:
         return await client.post("/notify", content=body)
+
+
+async def test_a_standby_passes_notifications_on_to_the_leader(bucket, notified_watch, lsstcam, tmp_path):
+    standby = BucketSource(parse_store_url(bucket.url), camera=lsstcam)
+    settings = ServiceSettings(buckets=[notified_watch.source])
+    with serve_valkey(tmp_path / "valkey") as server:
+        async with AsyncJobQueue(server.url, lsstcam.name) as job_queue:
+            leader = ForwardedNotifications(LeaderContext(lsstcam, job_queue, None, settings=settings))
+            body = make_notification(bucket.record_of(bucket.put_raw(1)))
+            async with background_tasks(leader.run()):
+                await post(standby, body, partial(forward_to_leader, job_queue, [standby]))
+                await notified_watch.count(1)
+    assert not notified_watch.source.unannounced
 
 
 async def test_the_webhook_takes_notifications(bucket, notified_watch):

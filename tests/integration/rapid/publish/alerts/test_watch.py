@@ -12,6 +12,7 @@ from rapid.base.runtime.tasks import background_tasks
 from rapid.board.control.backup import ControlBackup
 from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.board import AsyncJobQueue
+from rapid.board.dispatch.data_loss import read_data_loss
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.dispatch.redis_operation import Command
 from rapid.board.next_visit.models import NextVisit
@@ -54,6 +55,11 @@ def set_policy(policy: str):
     yield Command(("CONFIG", "SET", "maxmemory-policy", policy))
 
 
+def expire(key):
+    assert (yield Command(("TTL", key))) > 0
+    yield Command(("DEL", key))
+
+
 def flush():
     yield Command(("FLUSHDB",))
 
@@ -66,13 +72,13 @@ class AlertHarness:
         self.store = AlertStore(results.engine)
         self._last, self._heard = "0-0", []
 
-    def head(self, text: str = "", arriving=None, buckets=(), control_backup=None, **sources):
+    def head(self, text: str = "", arriving=None, buckets=(), **sources):
         settings = AlertSettings(self._read(text).alerts, measure_interval_s=0.1, startup_grace_s=0.0, **sources)
         context = LeaderContext(
             CAMERA,
             self.board,
             self.results,
-            settings=ServiceSettings(alerts=settings, buckets=buckets, control_backup=control_backup),
+            settings=ServiceSettings(alerts=settings, buckets=buckets),
             exposures=arriving or RecentExposures(),
         )
         return background_tasks(AlertService(context).run())
@@ -320,13 +326,13 @@ async def test_a_loss_of_the_data_in_redis_is_reported_for_a_while(night):
     backup = ControlBackup(control, ControlLog(night.results.engine))
     await control.change({"visit_mode": "alternating"}, by="ann", door="cli")
     await backup.restore()
-    assert backup.restored_at is None
+    assert await night.board.execute(read_data_loss) is None
 
     await night.board.connection.run(flush())
     await backup.restore()
-    async with night.head(control_backup=backup):
+    async with night.head():
         assert "has lost its data" in (await night.wait_for_alert("board_lost_data")).problem.text
-        backup.restored_at -= timedelta(hours=1)
+        await night.board.connection.run(expire(f"{night.board.prefix}data_lost"))
         await night.wait_for_alert("board_lost_data", "resolve")
 
 
