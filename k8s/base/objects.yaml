@@ -279,10 +279,10 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       priorityClassName: rapid-current-0
-      enableServiceLinks: false
       tolerations:
       - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -412,10 +412,10 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       priorityClassName: rapid-current-0
-      enableServiceLinks: false
       tolerations:
       - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -538,10 +538,10 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       priorityClassName: rapid-current-0
-      enableServiceLinks: false
       tolerations:
       - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -670,10 +670,10 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       priorityClassName: rapid-current-0
-      enableServiceLinks: false
       tolerations:
       - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -807,10 +807,10 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       priorityClassName: rapid-backlog-minus-10
-      enableServiceLinks: false
       tolerations:
       - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -947,10 +947,10 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       priorityClassName: rapid-current-0
-      enableServiceLinks: false
       tolerations:
       - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -1083,10 +1083,10 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 60
       priorityClassName: rapid-current-0
-      enableServiceLinks: false
       tolerations:
       - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001

@@ -135,10 +135,10 @@ spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
       priorityClassName: rapid-current-0
-      enableServiceLinks: false
       tolerations:
       - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10002
