@@ -212,6 +212,14 @@
   message: "Redis has lost its data, or was replaced. Jobs, accepted requests and control settings were restored at {detail}."
   action: Check the Control page for the last change, and submit again any request that was not yet accepted.
 
+- name: stuck_nights
+  description: It fires when a night stays due, because its pass fails, or because no pass has ended for 15 minutes.
+  system: n_stuck_nights
+  when: {min: 1}
+  for_s: 60  # a pass that met a short outage is repeated within this time
+  message: "Grades cannot be renewed (nights: {value}). {detail}."
+  action: Live verdicts go on. Call support before you use the reports or keepers of these nights.
+
 - name: rules_without_data
   description: It fires when a rule has been unable to get its data from telemetry or Kafka for two minutes.
   system: n_rules_without_data

@@ -11,11 +11,11 @@ import typer
 
 from rapid.base.text.plurals import pluralize
 from rapid.cli.import_output import describe_limit, describe_night, print_report, print_rows
-from rapid.cli.night_choice import find_requirements
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json, print_note
 from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError, NotFoundError
+from rapid.system.running_system import find_requirements
 
 if TYPE_CHECKING:
     from rapid.stores.results.store import ResultsStore

@@ -12,7 +12,6 @@ from rapid.cli.night_choice import (
     OptionalDayObs,
     TargetOption,
     choose_night,
-    find_requirements,
     grade_nights,
     read_nights,
 )
@@ -25,6 +24,7 @@ from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import ReadableStores, Stores
 from rapid.errors import RefusedError
+from rapid.system.running_system import find_requirements
 
 if TYPE_CHECKING:
     from rapid.reports.report_models import NightReport

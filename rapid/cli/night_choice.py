@@ -2,7 +2,6 @@
 
 import sys
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -16,7 +15,6 @@ from rapid.errors import NotFoundError
 
 if TYPE_CHECKING:
     from rapid.reports.keepers import GradedNight
-    from rapid.system.role_settings import RoleSettings
 
 MAX_KNOWN_SHOWN = 10
 
@@ -103,10 +101,3 @@ def grade_nights(stores: Stores, nights: int | range, *, target: str | None) -> 
         names = {normalise_target(name): name for exposure in sky if (name := exposure.target or exposure.program)}
         raise NotFoundError("target", target, ", ".join(list(names.values())[-MAX_KNOWN_SHOWN:]))
     return dict(sorted(graded.items()))
-
-
-def find_requirements(settings: "RoleSettings") -> Path | None:
-    """Return the site's requirements: those in the settings, or else those with which `rapid up` last ran."""
-    from rapid.system.running_system import recall_requirements
-
-    return settings.requirements or recall_requirements(settings.data)

@@ -5,7 +5,6 @@ from collections.abc import Collection, Container
 from pathlib import Path
 
 from rapid.base.text.plurals import pluralize
-from rapid.cli.night_choice import find_requirements
 from rapid.cli.output import print_note
 from rapid.cli.progress import show_progress
 from rapid.cli.stores import Stores
@@ -22,7 +21,7 @@ from rapid.stores.results.raw_contents import EnqueuedRawStore
 from rapid.stores.results.settling_lease import SettlingLease
 from rapid.stores.results.store import ResultsStore
 from rapid.system.role_settings import RoleSettings
-from rapid.system.running_system import LAST_START_FILE, recall_raw_folders, recall_requirements
+from rapid.system.running_system import LAST_START_FILE, find_requirements, recall_raw_folders, recall_requirements
 
 MAX_INSPECTED_FILES = 200
 """Number of unknown files whose headers are read. After a folder has been moved, all its files are unknown."""
@@ -51,7 +50,9 @@ def settle_nights(stores: Stores, days: Collection[int]) -> SettledNights:
                         advance()
                     n_shown = min(n_shown, n_left)
         errors = settler.store.list_errors(stores.camera.name, "prompt")
-    except (ConfigurationError, StoreError) as error:  # The user may have no right to write.
+    except StoreError as error:  # The user may have no right to write, not even a mark.
+        errors = dict.fromkeys(days, error.message)
+    except ConfigurationError as error:
         errors = dict.fromkeys(stores.results.due_nights(stores.camera.name), error.message)
 
     if unsettled := sorted(errors.keys() & days):

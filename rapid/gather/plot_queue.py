@@ -33,6 +33,7 @@ from rapid.gather.plot_messages import PLOTS_DURATION_KEY, NightTask, PlotProces
 from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.night import iter_summaries
+from rapid.stores.results.sql import DamagedPageError
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -225,9 +226,13 @@ def _make_batch_key(summary: ExposureSummary) -> BatchKey:
 
 def _find_summaries_without_plots(results: ResultsStore, camera: str) -> list[ExposureSummary]:
     """Return the summaries without plots of the two newest nights, newest first."""
-    nights = [day_obs for day_obs, _ in results.nights(camera)[:2]]
-    summaries = (summary for day_obs in nights for summary in iter_summaries(results, camera, day_obs=day_obs))
-    missing = [compact_summary(summary) for summary in summaries if PLOTS_DURATION_KEY not in summary.timings]
+    missing = []
+    for day_obs, _ in results.nights(camera)[:2]:
+        try:
+            summaries = iter_summaries(results, camera, day_obs=day_obs)
+            missing += [compact_summary(summary) for summary in summaries if PLOTS_DURATION_KEY not in summary.timings]
+        except DamagedPageError as error:
+            log.error("cannot search a night for summaries without plots", day_obs=day_obs, error=error.message)
     return sorted(missing, key=lambda summary: chronological_key(summary.exposure), reverse=True)
 
 

@@ -5,7 +5,7 @@ import json
 from collections.abc import Collection, Iterable
 from pathlib import Path
 
-from payloads.verdict.features.models import CATALOGUE_SYSTEM
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Features
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.requirements import Requirements, load_requirements
 from payloads.verdict.signals.earlier_nights import list_used_values
@@ -63,6 +63,20 @@ def hash_inputs(results: ResultsStore, nights: Collection[NightKey]) -> dict[Nig
     return checksums
 
 
+def hash_other_nights(store: DueStore, nights: Collection[NightKey]) -> dict[NightKey, int]:
+    """Return for each of some nights of one run a number that, within one process, stays until another night changes."""
+    ((camera, run),) = {(night.camera, night.run) for night in nights}
+    # Every change of a night adds a mark, and ends in a new revision.
+    state: list[tuple[int, object]] = [(due.stage.night.day_obs, due.last_id) for due in store.list_due(camera)]
+    state += store.read_revisions(camera, run).items()
+    return {night: hash(frozenset(entry for entry in state if entry[0] != night.day_obs)) for night in nights}
+
+
+@cache_by_identity
+def _serialise(record: Features) -> str:
+    return record.model_dump_json()
+
+
 class Comparisons:
     """The present checksums of what nights are compared with. An instance reads each one once.
 
@@ -74,7 +88,7 @@ class Comparisons:
         self._due = DueStore(results.engine)
         self._checksums: dict[str, str] = {}
 
-    def list_fields(self, night: NightKey) -> set[str]:
+    def _list_fields(self, night: NightKey) -> set[str]:
         """Return the names of the comparisons with the clearest exposures of a night's fields."""
         systems = self._features.list_systems(night.camera, night.day_obs, run=night.run)
         return {
@@ -86,7 +100,7 @@ class Comparisons:
     def read(self, night: NightKey) -> dict[str, str]:
         """Return the checksums of all comparisons of a night."""
         camera, run, day_obs = night
-        names = self.list_fields(night)
+        names = self._list_fields(night)
         for pipeline in {pipeline for pipeline, _ in self._features.list_systems(camera, day_obs, run=run)}:
             for record in self._features.night(camera, day_obs, run=run, pipeline=pipeline):
                 names.add(json.dumps([BASELINES, pipeline, day_obs, record.setup.configuration, record.clock_epoch]))
@@ -98,24 +112,10 @@ class Comparisons:
         """Return whether any of some comparisons of a night no longer has its checksum."""
         return any(self._read_checksum(night, name) != checksum for name, checksum in checksums.items())
 
-    def list_exposed(self, changed: NightKey, former_fields: Iterable[str]) -> dict[NightKey, dict[str, str]]:
-        """Return the stored checksums of other nights that a change of one night may have outdated."""
-        stored = self._due.read_comparisons(changed.camera, changed.run)
-        shared = {*former_fields, *self.list_fields(changed), *stored.pop(changed.day_obs, ())}
-
-        def is_exposed(name: str) -> bool:
-            match json.loads(name):
-                case [kind, _, day_obs, _, epoch] if kind == BASELINES:
-                    return bool(day_obs > changed.day_obs or epoch)
-                case [kind, _]:
-                    return bool(kind == ACCEPTED)
-            return name in shared
-
-        exposed = {}
-        for day_obs, checksums in sorted(stored.items()):
-            if selected := {name: checksum for name, checksum in checksums.items() if is_exposed(name)}:
-                exposed[changed._replace(day_obs=day_obs)] = selected
-        return exposed
+    def is_outdated(self, night: NightKey) -> bool:
+        """Return whether a night has no hindsight, or one from before a change of what it is compared with."""
+        checksums = self._due.read_comparisons(night)
+        return checksums is None or self.have_changed(night, checksums)
 
     def _read_checksum(self, night: NightKey, name: str) -> str:
         if name not in self._checksums:
@@ -133,4 +133,4 @@ class Comparisons:
             records = self._features.clearest_of_field(selector, *selection)
         else:
             records = self._features.accepted(selector)
-        return (record.model_dump_json() for record in records)
+        return map(_serialise, records)

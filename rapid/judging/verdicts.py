@@ -32,6 +32,7 @@ from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
 from rapid.stores.results.observer_input import ForgettingStore
 from rapid.stores.results.observer_limits import ObserverLimitStore
+from rapid.stores.results.sql import DamagedPageError
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -380,7 +381,10 @@ def _find_same_sky_in_other_filter(
 def _read_reference(
     summary: ExposureSummary, earlier_features: Features, results: ResultsStore
 ) -> ReferenceExposure | None:
-    other = results.latest_summary(
-        summary.camera, earlier_features.exposure_id, pipeline=summary.pipeline, run=summary.run
-    )
-    return None if other is None else ReferenceExposure(earlier_features, results.results_of(other), other.info)
+    exposure_id = earlier_features.exposure_id
+    try:
+        other = results.latest_summary(summary.camera, exposure_id, pipeline=summary.pipeline, run=summary.run)
+        return None if other is None else ReferenceExposure(earlier_features, results.results_of(other), other.info)
+    except DamagedPageError as error:
+        log.error("A reference exposure is damaged and is ignored", exposure_id=exposure_id, error=error.message)
+        return None

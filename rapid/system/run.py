@@ -44,6 +44,9 @@ if TYPE_CHECKING:
     from rapid.outside.gaia.cache import GaiaCache
     from rapid.stores.retention.cleanup import Cleanup
 
+GATHER_STOP_TIMEOUT_S = 40.0
+"""Time after which a gather that was told to stop exits without finishing its summaries. Another gather makes them."""
+
 
 def _choose_oldest_night(
     settings: RoleSettings, camera: Camera, enqueued_raws: "EnqueuedRawsStore"
@@ -281,7 +284,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
     from rapid.stores.products.store import open_products
     from rapid.stores.trends.follow import TrendFollower
 
-    stop = stop or stop_on_signals()
+    stop = stop or stop_on_signals(timeout_s=GATHER_STOP_TIMEOUT_S)
     results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
     products = open_products(settings.products)
     ready = asyncio.Event()
@@ -348,6 +351,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
             monitor.stop()
             await visits.close()
             await fit_process.close()
+            missing_plots_task.cancel()
             plot_task.cancel()
             if not stop.is_set():
                 trend_task.cancel()  # the role has failed; at a normal stop, the trend task ends by itself

@@ -6,12 +6,16 @@ import os
 import threading
 from collections.abc import Iterator, Mapping
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from rapid.base.text.locations import split_locations
 from rapid.base.text.plain_text import strip_credentials
 from rapid.definitions.camera.packaged import is_packaged
 from rapid.definitions.fwhm_limit import read_fwhm_limit, share_fwhm_limit
 from rapid.errors import RefusedError, StoreError
+
+if TYPE_CHECKING:
+    from rapid.system.role_settings import RoleSettings
 
 CAMERAS_FOLDER = "cameras"
 """Subfolder of the data folder that holds camera definitions."""
@@ -90,6 +94,11 @@ def remember_imported_cameras(data: Path, cameras: set[str], *, is_new_store: bo
     with contextlib.suppress(OSError, ValueError):  # the store of a system has no such file
         earlier = [] if is_new_store else path.read_text(encoding="utf-8").splitlines()
         path.write_text("".join(f"{name}\n" for name in sorted(cameras.union(earlier))), encoding="utf-8")
+
+
+def find_requirements(settings: "RoleSettings") -> Path | None:
+    """Return the site's requirements: those in the settings, or else those with which `rapid up` last ran."""
+    return settings.requirements or recall_requirements(settings.data)
 
 
 def recall_requirements(data: Path) -> Path | None:

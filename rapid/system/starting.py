@@ -2,7 +2,9 @@
 
 import asyncio
 import contextlib
+import os
 import signal
+import threading
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, TypeVar
 
@@ -48,14 +50,21 @@ async def open_with_retries(open_store: Callable[[], Awaitable[T]], stop: asynci
             return opened
 
 
-def stop_on_signals() -> asyncio.Event:
-    """Return an event that is set by SIGTERM, by SIGINT, and by the end of the supervisor."""
+def stop_on_signals(*, timeout_s: float | None = None) -> asyncio.Event:
+    """Return an event that is set by SIGTERM, by SIGINT, and by the end of the supervisor.
+
+    With ``timeout_s``, the process exits that long after a signal, even if a thread is still waiting for a lock.
+    """
     stop = asyncio.Event()
     loop = asyncio.get_running_loop()
 
     def on_signal() -> None:
         stop.set()
         exit_if_store_is_unresponsive()
+        if timeout_s is not None:
+            deadline = threading.Timer(timeout_s, os._exit, (1,))
+            deadline.daemon = True
+            deadline.start()
 
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, on_signal)

@@ -8,12 +8,15 @@ from pathlib import Path
 
 import sqlalchemy as sa
 
+from payloads.verdict.requirements import load_requirements
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
+from rapid.judging.dependencies import Comparisons
 from rapid.judging.hindsight import judge_whole_night, read_stored_hindsight
 from rapid.judging.verdicts import judge_summary
 from rapid.stores.results import schema
 from rapid.stores.results.due import DueStage, DueStore, NightKey
+from rapid.stores.results.due_schema import DueWork
 from rapid.stores.results.feature_schema import exposure_features, night_baselines
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.log_schema import night_log
@@ -61,11 +64,14 @@ def find_unsettled_results(
     results: ResultsStore, camera: str, exposures: Collection[int], *, requirements: Path | None = None
 ) -> Iterator[str]:
     """Yield the nights that stay due, or else the given exposures whose hindsight depends on the order of processing."""
-    if problems := wait_until_nothing_is_due(results, camera):
+    days = sorted(set(map(exposure_id_to_day_obs, exposures)))
+    if not (problems := wait_until_nothing_is_due(results, camera)):
+        _mark_as_a_reader(results, camera, days, requirements)
+        problems = wait_until_nothing_is_due(results, camera)
+    if problems:
         yield from problems
         return
 
-    days = sorted(set(map(exposure_id_to_day_obs, exposures)))
     with contextlib.closing(open_results(":memory:")) as ordered:
         _copy_inputs(results, ordered, exposures)
         features = FeatureStore(results.engine)
@@ -83,6 +89,14 @@ def find_unsettled_results(
                     yield f"summary {name} has no hindsight"
                 elif (settled := stored.revisions[name][1]) != verdict:
                     yield f"summary {name} is settled as {settled.text!r}; an ordered run gives {verdict.text!r}"
+
+
+def _mark_as_a_reader(results: ResultsStore, camera: str, days: Collection[int], requirements: Path | None) -> None:
+    """Mark the nights that other nights have outdated. A gather would do that only well after the observing."""
+    store, comparisons = DueStore(results.engine), Comparisons(results, load_requirements(requirements))
+    nights = [NightKey(camera, PROMPT_RUN, day_obs) for day_obs in days]
+    outdated = [night for night in nights if store.read_stamp(night) and comparisons.is_outdated(night)]
+    store.mark(outdated, DueWork.HINDSIGHT)
 
 
 def _copy_inputs(results: ResultsStore, copy: ResultsStore, exposures: Collection[int]) -> None:

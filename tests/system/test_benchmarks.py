@@ -64,6 +64,7 @@ TINY_RUNS = {
     "scroll": TinyRun("--exposures 30 --frames 5 --camera LSSTComCam"),
     "season": TinyRun("--exposures 40 --detectors 1", is_forked=False),
     "stack_depth": TinyRun("--frames 1", needs="sep", is_forked=False),
+    "recurring_fields": TinyRun("--nights 2 --fields 2 --exposures 2"),
     "settling": TinyRun("--visits 5 --nights 2 --season-visits 3", is_forked=False),
     "start": TinyRun("--names 400", is_forked=False),
     "summit_delay": TinyRun("--ccds 8 --exposures 1 --stars 100", camera="LSSTCam", is_forked=False),

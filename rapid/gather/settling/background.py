@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import math
 import time
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection
@@ -11,10 +12,11 @@ import structlog
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
 from rapid.board.dispatch.models import PROMPT
-from rapid.errors import ConfigurationError
+from rapid.errors import ConfigurationError, StoreError
 from rapid.gather.settling.settler import Settler
 from rapid.judging.dependencies import hash_settings
 from rapid.stores.results.due import NightKey, Stage
+from rapid.stores.results.due_schema import DueWork
 from rapid.stores.results.models import ExposureSummary
 
 log = structlog.get_logger()
@@ -27,6 +29,8 @@ REST_RATIO = 5.0
 """Pause before a stage is repeated, in units of its CPU time, so that one pass serves many arrivals."""
 RETRY_S = 30.0
 """Pause after a failure."""
+QUIET_S = 1800.0
+"""Time without new features after which all nights are compared with each other again. It outlasts a long exposure."""
 
 
 class BackgroundSettler:
@@ -49,6 +53,8 @@ class BackgroundSettler:
         self._settler, self._gather_jobs, self._announce = settler, gather_jobs, announce
         self._settings = ""
         self._unchecked: list[NightKey] = []
+        self._next_check_s = math.inf
+        self._is_readers_turn = False
         self._cpu_s: defaultdict[Stage, float] = defaultdict(float)
         self._resting_until_s: dict[Stage, float] = {}
 
@@ -92,10 +98,15 @@ class BackgroundSettler:
         if stage not in self._settler.begun:
             rest_s = REST_RATIO * self._cpu_s.pop(stage)
             self._resting_until_s[stage] = time.monotonic() + (rest_s if has_succeeded else RETRY_S)
+            if has_succeeded and not stage.is_hindsight:
+                self._next_check_s = time.monotonic() + QUIET_S
         return True
 
     def _choose_stage(self) -> Stage | None:
-        """Return the stage to work on: tonight's features, what a reader waits for, tonight's hindsight, the rest."""
+        """Return the stage to work on: tonight's features, what a reader waits for, tonight's hindsight, the rest.
+
+        Every second slice goes to the readers, so that they are served however fast exposures arrive.
+        """
         store, camera = self._settler.store, self._settler.camera.name
         now_s = time.monotonic()
         self._resting_until_s = {stage: end_s for stage, end_s in self._resting_until_s.items() if end_s > now_s}
@@ -103,7 +114,10 @@ class BackgroundSettler:
         awaited = {marks.stage for marks in due if marks.is_awaited}
         if not (ready := awaited | {marks.stage for marks in due}.difference(self._resting_until_s)):
             return None
-        tonight = max((night for night in store.list_nights(camera) if night.run == PROMPT), default=None)
+        self._is_readers_turn = not self._is_readers_turn
+        if awaited and self._is_readers_turn:
+            ready = awaited
+        tonight = store.find_newest_night(camera, PROMPT)
 
         def rank(stage: Stage) -> tuple[int, ...]:
             is_tonight = stage.night == tonight
@@ -114,14 +128,23 @@ class BackgroundSettler:
         return max(ready, key=rank)
 
     def _check_next_night(self) -> bool:
-        """Check one night for being outdated. All are checked after a start, and when the requirements change."""
+        """Check one night for being outdated. All are checked after a start, new requirements, and the observing."""
         settler = self._settler
         with contextlib.suppress(ConfigurationError):  # Verdicts and reports say what is wrong with the file.
-            if (settings := hash_settings(settler.camera, settler.requirements)) != self._settings:
+            settings = hash_settings(settler.camera, settler.requirements)
+            if settings != self._settings or time.monotonic() >= self._next_check_s:
                 self._unchecked = settler.store.list_nights(settler.camera.name)
                 self._settings = settings
+                self._next_check_s = math.inf
             if self._unchecked:
-                settler.mark_outdated(self._unchecked[-1:])
+                self._check(self._unchecked[-1])
                 self._unchecked.pop()
                 return True
         return False
+
+    def _check(self, night: NightKey) -> None:
+        try:
+            self._settler.mark_outdated([night])
+            self._settler.mark_compared([night])
+        except StoreError:  # If only this night is damaged, its pass records that.
+            self._settler.store.mark([night], DueWork.HINDSIGHT)

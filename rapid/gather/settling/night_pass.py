@@ -18,7 +18,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.errors import ConfigurationError, RapidError, Retry
 from rapid.gather.settling.summaries import SummaryReviser
-from rapid.judging.dependencies import Comparisons, hash_inputs, hash_settings
+from rapid.judging.dependencies import Comparisons, hash_inputs, hash_other_nights, hash_settings
 from rapid.judging.hindsight import Hindsight
 from rapid.judging.verdicts import N_RECENT_REFERENCES, measure_features, revise_verdicts
 from rapid.reports.keepers import GradedNight, apply_grades
@@ -51,6 +51,7 @@ def store_hindsight(
     store, limits = DueStore(results.engine), load_requirements(requirements)
     marks = store.begin(Stage(night, is_hindsight=True), lease)
     settings, inputs = hash_settings(camera, requirements), hash_inputs(results, [night])[night]
+    other_nights = hash_other_nights(store, [night])
     comparisons = Comparisons(results, limits).read(night)
 
     summaries = []
@@ -65,10 +66,13 @@ def store_hindsight(
     yield ()
 
     grades = GradedNight.encode(apply_grades(results, camera, night.day_obs, summaries, hindsight))
-    is_outdated = Comparisons(results, limits).have_changed(night, comparisons)
+    have_others_changed = other_nights != hash_other_nights(store, [night])
+    is_outdated = have_others_changed and Comparisons(results, limits).have_changed(night, comparisons)
+    if is_outdated or settings != hash_settings(camera, requirements):
+        store.mark([night], DueWork.HINDSIGHT)  # Those who wait for the present marks have asked before that change.
     store.finish_hindsight(
         night,
-        () if is_outdated or settings != hash_settings(camera, requirements) else marks,
+        marks,
         lease,
         settings=settings,
         inputs=inputs,
@@ -79,7 +83,7 @@ def store_hindsight(
 
 
 class FeatureRenewal:
-    """The first stage: features, fits and verdicts in order, then the baselines, then the marks of other nights."""
+    """The first stage: features, fits and verdicts in order, and then the baselines."""
 
     def __init__(
         self,
@@ -97,9 +101,7 @@ class FeatureRenewal:
         self._due = DueStore(results.engine)
         self._stage = Stage(night, is_hindsight=False)
         self._marks = self._due.begin(self._stage, lease)
-        self._later_nights = {
-            other for other in self._due.list_nights(night.camera) if other.run == night.run and other > night
-        }
+        self._is_newest = night == self._due.find_newest_night(night.camera, night.run)
 
         self._changed = {mark.exposure for mark in self._marks}
         self._remeasured = {mark.exposure for mark in self._marks if mark.work is DueWork.VERDICTS}
@@ -109,7 +111,6 @@ class FeatureRenewal:
     def run(self) -> Steps:
         """Do the work, and leave the night's hindsight due."""
         camera, run, day_obs = self._night
-        former_fields = Comparisons(self._results, self._limits).list_fields(self._night)
         pipelines = {pipeline for pipeline, _ in self._open_features().list_systems(camera, day_obs, run=run)}
         selectors = [make_selector(SeriesKey(camera, run, pipeline), day_obs) for pipeline in sorted(pipelines)]
 
@@ -119,7 +120,6 @@ class FeatureRenewal:
         for selector in selectors:
             self._open_features().put_baselines(selector)
 
-        yield from self._mark_compared_nights(former_fields)
         self._due.finish_features(self._night, self._marks, self._lease)
 
     def _open_features(self) -> FeatureStore:
@@ -185,7 +185,7 @@ class FeatureRenewal:
 
     def _mark_served_nights(self, summary: ExposureSummary, versions: Sequence[Features], store: FeatureStore) -> None:
         """Mark the later nights whose stars may be tied to an exposure. This comes first, in case of a kill."""
-        if not self._later_nights or all(map(_has_catalogue, versions)):
+        if self._is_newest or all(map(_has_catalogue, versions)):
             return
         days = DeepestExposures(self._results.engine).list_served_nights(
             summary,
@@ -195,13 +195,6 @@ class FeatureRenewal:
         )
         work = DueWork.UNSEEN_VERDICTS if self._remeasured or self._revises_unseen else DueWork.FEATURES
         self._due.mark((self._night._replace(day_obs=day_obs) for day_obs in days), work)
-
-    def _mark_compared_nights(self, former_fields: set[str]) -> Steps:
-        comparisons = Comparisons(self._results, self._limits)
-        for other, checksums in comparisons.list_exposed(self._night, former_fields).items():
-            if comparisons.have_changed(other, checksums):
-                self._due.mark([other], DueWork.HINDSIGHT)
-            yield ()
 
 
 def _has_catalogue(features: Features) -> bool:

@@ -3,15 +3,19 @@
 import contextlib
 import threading
 import time
-from collections.abc import Callable, Collection, Generator, Iterable
+from collections.abc import Callable, Collection, Generator, Iterable, Sequence
 from pathlib import Path
+from weakref import WeakKeyDictionary
 
+import sqlalchemy as sa
 import structlog
 
+from payloads.verdict.requirements import load_requirements
 from rapid.definitions.camera.models import Camera
-from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
+from rapid.errors import LeaseLostError, RapidError, StoreError
 from rapid.gather.settling.night_pass import FeatureRenewal, Steps, store_hindsight
-from rapid.judging.dependencies import hash_inputs, hash_settings
+from rapid.gather.settling.related_nights import find_related_nights
+from rapid.judging.dependencies import Comparisons, hash_inputs, hash_other_nights, hash_settings
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.deepest_exposures import DeepestExposures
 from rapid.stores.results.due import DueStage, DueStore, NightKey, Stage
@@ -19,6 +23,7 @@ from rapid.stores.results.due_schema import DueWork
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.recent_results import RecentResults
 from rapid.stores.results.settling_lease import SettlingLease
+from rapid.stores.results.sql import DamagedPageError
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.retention.ledger import RecordingStore
 
@@ -28,6 +33,9 @@ SLICE_S = 0.25
 """Time after which a pass returns to its caller, who may have more urgent work."""
 POLL_S = 0.1
 """Interval at which a reader looks whether another process has settled its nights."""
+
+_COMPARED_AT: WeakKeyDictionary[sa.Engine, dict[NightKey, int]] = WeakKeyDictionary()
+"""For each night, its `hash_other_nights` when this process last compared it with them."""
 
 
 class Settler:
@@ -85,13 +93,36 @@ class Settler:
             elif stamp.settings != settings and self.lead():
                 self.store.mark([night], DueWork.HINDSIGHT)
 
+    def mark_compared(self, nights: Collection[NightKey]) -> None:
+        """Mark those of some nights of one run whose hindsight rests on an earlier state of other nights.
+
+        A pass does not mark them, because each exposure would then have all nights of its field judged again.
+        """
+        if not nights:
+            return
+        settings = hash_settings(self.camera, self.requirements)
+        comparisons = Comparisons(self._results, load_requirements(self.requirements))
+        compared_at = _COMPARED_AT.setdefault(self._results.engine, {})
+        for night, others in hash_other_nights(self.store, nights).items():
+            if compared_at.get(night) == others:
+                continue
+            if (stamp := self.store.read_stamp(night)) and stamp.settings != settings:
+                continue  # Its checksums cannot be reproduced here.
+            try:
+                is_outdated = comparisons.is_outdated(night)
+            except Exception:  # noqa: BLE001 - the pass meets the same error, and records it
+                is_outdated = True
+            if is_outdated:
+                self.store.mark([night], DueWork.HINDSIGHT)
+            compared_at[night] = others
+
     def advance(self, stage: Stage, *, must_pause: Callable[[], bool] = lambda: False) -> bool:
         """Work on a stage for at most `SLICE_S`, as the leader. Return False if it has failed, which is recorded.
 
         Raises
         ------
         StoreError
-            Raised if a store is unavailable.
+            Raised if the results store is unavailable, so that not even the failure can be recorded.
         """
         end_s = time.monotonic() + SLICE_S
         try:
@@ -104,12 +135,15 @@ class Settler:
         except LeaseLostError:
             self._is_leader = False
         except Exception as error:  # One night fails alone.
-            if isinstance(error, StoreError) and error.retry is Retry.LATER:
-                raise
-            log.exception("A night could not be settled", day_obs=stage.night.day_obs, run=stage.night.run)
-            self.store.set_error(stage, error.message if isinstance(error, RapidError) else repr(error))
+            self._record_failure(stage, error)
             return False
         return True
+
+    def _record_failure(self, stage: Stage, error: Exception) -> None:
+        reason = error.message if isinstance(error, RapidError) else repr(error)
+        self.store.set_error(stage, reason)
+        is_unforeseen = not isinstance(error, RapidError)
+        log.error("A night could not be settled", **stage.night._asdict(), error=reason, exc_info=is_unforeseen)
 
     def _begin(self, stage: Stage) -> Steps:
         night, camera, requirements = stage.night, self.camera, self.requirements
@@ -123,6 +157,7 @@ class Settler:
         """Return when some nights reflect all changes so far. Meanwhile, keep yielding the number of stages left.
 
         The work is done here unless another process holds the lease. A night that fails stays due, with its error.
+        No stage is awaited for more than two passes, whatever arrives meanwhile.
 
         Parameters
         ----------
@@ -134,26 +169,46 @@ class Settler:
         ConfigurationError
             Raised if the requirements are not valid.
         """
-        nights = {night for night in self.store.list_nights(self.camera.name) if night.run == run}
-        wanted = {night for night in nights if night.day_obs in days}
-        # Any night may have the clearest exposures of a field, so the first stage is needed for all of them.
-        stages = [Stage(night, is_hindsight=False) for night in sorted(nights) if wanted]
-        stages += [Stage(night, is_hindsight=True) for night in sorted(wanted)]
+        nights = [night for night in self.store.list_nights(self.camera.name) if night.run == run]
+        if not (wanted := [night for night in nights if night.day_obs in days]):
+            return
         try:
             self.mark_outdated(wanted)
-            due = self.store.list_due(self.camera.name)
-            for index, stage in enumerate(stages):
-                last_id = max((marks.last_id for marks in due if marks.stage == stage), default=0)
-                while found := [marks for marks in due if marks.stage == stage and marks.first_id <= last_id]:
-                    if not (waits or self.lead()):
-                        return
-                    yield _count_stages(stages[index:], due)
-                    has_failed = not self._advance_or_wait(stage, found)
-                    due = self.store.list_due(self.camera.name)
-                    if has_failed:
-                        break
+            if not waits and self.store.list_due(self.camera.name) and not self.lead():
+                self.mark_compared([night for night in wanted if not self.store.is_due(night)])
+                return
+
+            features = [Stage(night, is_hindsight=False) for night in self._list_needed(nights, wanted)]
+            hindsights = [Stage(night, is_hindsight=True) for night in wanted]
+            yield from self._finish(features, later=hindsights, waits=waits)
+            self.mark_compared(wanted)
+            yield from self._finish(hindsights, later=[], waits=waits)
         finally:
             self.release()
+
+    def _list_needed(self, nights: Sequence[NightKey], wanted: Sequence[NightKey]) -> Sequence[NightKey]:
+        """Return the nights whose first stage must come before the hindsight of the wanted ones, oldest first."""
+        others = {Stage(night, is_hindsight=False) for night in set(nights).difference(wanted)}
+        if others.isdisjoint(marks.stage for marks in self.store.list_due(self.camera.name)):
+            return nights  # Only those will be due that the wanted nights serve as references.
+        try:
+            return find_related_nights(self._results, nights, set(wanted))
+        except DamagedPageError:  # That night will fail in its own pass.
+            return nights
+
+    def _finish(self, stages: list[Stage], *, later: list[Stage], waits: bool) -> Generator[int, None, None]:
+        """See each stage through the marks that it has when its turn comes, or until it fails."""
+        due = self.store.list_due(self.camera.name)
+        for index, stage in enumerate(stages):
+            last_id = max((marks.last_id for marks in due if marks.stage == stage), default=0)
+            while found := [marks for marks in due if marks.stage == stage and marks.first_id <= last_id]:
+                if not (waits or self.lead()):
+                    return
+                yield _count_stages(stages[index:] + later, due)
+                has_failed = not self._advance_or_wait(stage, found)
+                due = self.store.list_due(self.camera.name)
+                if has_failed:
+                    break
 
     def _advance_or_wait(self, stage: Stage, found: Collection[DueStage]) -> bool:
         if self.lead():

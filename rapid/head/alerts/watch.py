@@ -36,6 +36,7 @@ from rapid.head.alerts.arrivals import (
 )
 from rapid.head.alerts.external_values import ExternalValueReader
 from rapid.head.alerts.settings import AlertSettings
+from rapid.head.alerts.stuck_nights import StuckNights
 from rapid.head.alerts.system_values import (
     MAX_ALARM_AGE,
     measure_absent_kinds,
@@ -49,6 +50,7 @@ from rapid.head.services.protocol import LeaderContext, LeaderService
 from rapid.stores.alerts.models import Alert, AlertCondition, Reading
 from rapid.stores.alerts.night_state import NIGHT_STATE, NightStateStore
 from rapid.stores.alerts.store import RESEND_WINDOW, AlertStore
+from rapid.stores.results.due import DueStore
 from rapid.stores.results.models import ExposureSummary
 
 log = structlog.get_logger()
@@ -82,6 +84,7 @@ class AlertService(LeaderService):
             context.camera.name, settings.rules, self._add_value, telemetry=settings.telemetry, kafka=settings.kafka
         )
         self._arrivals = ArrivalTracker()
+        self._stuck_nights = StuckNights()
         self._n_unreadable = 0
         self._worker_start_deadline_s = time.monotonic() + settings.worker_start_timeout_s
         self._stored_conditions: list[AlertCondition] | None = None
@@ -293,6 +296,9 @@ class AlertService(LeaderService):
                 self._monitor.engine.set_system_value(
                     SystemValue.N_SENSORS_IN_ONE_SERIES, self._external_reader.read_mixed_sensors(now)
                 )
+                due = await asyncio.to_thread(DueStore(self._results.engine).list_due, self._camera.name)
+                stuck = self._stuck_nights.measure(due, now)
+                self._monitor.engine.set_system_value(SystemValue.N_STUCK_NIGHTS, {"": stuck})
                 alarms = await asyncio.to_thread(read_trend_alarms, self._results, self._camera.name, now)
                 # Processing archival calibrations raises alarms now for nights long past. Ignore those nights.
                 if self._settings.max_exposure_age_s is not None:

@@ -94,8 +94,8 @@ class EndedNights:
         from rapid.reports.thumbnails import make_thumbnails
 
         name = self.camera.name
-        unsettled = self._results.due_nights(name)  # The report must go out even if no gather is running.
-        nights = SettledNights(self._results, self.camera, requirements=self._requirements, unsettled=unsettled)
+        # The night is judged here, because the report must go out even if no gather is running.
+        nights = SettledNights(self._results, self.camera, requirements=self._requirements, unsettled=[day_obs])
         hindsight = nights.read_hindsight(day_obs)
         report = night_report(self.camera, self._results, day_obs, hindsight=hindsight, requirements=self._requirements)
         return ReportMessage(

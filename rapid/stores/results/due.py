@@ -75,7 +75,7 @@ class HindsightStamp(NamedTuple):
 # The totals of a season run these for every night, and building a statement takes longer than executing it.
 _IS_NIGHT = sa.and_(*(_STORED[name] == sa.bindparam(name) for name in NightKey._fields))
 _STAMP = sa.select(*(_STORED[name] for name in HindsightStamp._fields)).where(_IS_NIGHT)
-_DOCUMENTS = {name: sa.select(_STORED[name]).where(_IS_NIGHT) for name in ("grades", "verdicts")}
+_DOCUMENTS = {name: sa.select(_STORED[name]).where(_IS_NIGHT) for name in ("grades", "verdicts", "comparisons")}
 _SUMMARY_COUNTS = (
     sa.select(_SUMMARY.camera, _SUMMARY.run, _SUMMARY.day_obs, sa.func.count(), sa.func.sum(_SUMMARY.version))
     .where(_SUMMARY.camera.in_(sa.bindparam("cameras", expanding=True)), _SUMMARY.newest)
@@ -127,6 +127,17 @@ class DueStore(SqlStore):
         """Return the nights of all runs, oldest first."""
         query = sa.select(*(night_change.c[name] for name in NightKey._fields)).filter_by(camera=camera)
         return [NightKey(*row) for row in self._fetch(query.order_by(night_change.c.day_obs))]
+
+    def find_newest_night(self, camera: str, run: str) -> NightKey | None:
+        """Return the newest night of a run; None if it has none."""
+        ((day_obs,),) = self._fetch(sa.select(sa.func.max(night_change.c.day_obs)).filter_by(camera=camera, run=run))
+        return None if day_obs is None else NightKey(camera, run, day_obs)
+
+    def list_days_with_new_inputs(self, camera: str, run: str) -> set[int]:
+        """Return the nights that are due for new measurements or an observer's input, and not only for a repair."""
+        is_repair = sa.and_(_DUE.work == DueWork.FEATURES.value, _DUE.exposure == 0)
+        days = sa.select(_DUE.day_obs).filter_by(camera=camera, run=run).where(~_IS_HINDSIGHT, ~is_repair)
+        return {row.day_obs for row in self._fetch(days.distinct())}
 
     def mark(self, nights: Iterable[NightKey], work: DueWork) -> None:
         """Mark whole nights, except those that have this mark and have not been begun."""
@@ -205,9 +216,9 @@ class DueStore(SqlStore):
         """Return the id of each night's hindsight."""
         return dict(self._fetch(sa.select(_STORED.day_obs, _STORED.revision).filter_by(camera=camera, run=run)))
 
-    def read_comparisons(self, camera: str, run: str) -> dict[int, dict[str, str]]:
-        """Return for each night the checksums of what its hindsight has taken from other nights."""
-        return dict(self._fetch(sa.select(_STORED.day_obs, _STORED.comparisons).filter_by(camera=camera, run=run)))
+    def read_comparisons(self, night: NightKey) -> dict[str, str] | None:
+        """Return the checksums of what a night's hindsight has taken from other nights; None if none is stored."""
+        return next((row.comparisons for row in self._fetch(_DOCUMENTS["comparisons"], night._asdict())), None)
 
     def read_document(self, night: NightKey, name: Literal["grades", "verdicts"]) -> bytes | None:
         """Return a part of a night's hindsight; None if it is missing or damaged."""

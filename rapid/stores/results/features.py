@@ -8,7 +8,7 @@ not grow with the length of a night or with the age of the installation.
 
 import math
 from bisect import bisect_left
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Sequence
 from functools import lru_cache
 from operator import attrgetter
 from typing import Any
@@ -40,7 +40,7 @@ from rapid.stores.results.feature_schema import (
 from rapid.stores.results.models import IMPORTED_PIPELINE, ExposureSummary, GatherReason
 from rapid.stores.results.nights import without_index
 from rapid.stores.results.observer_input import ObserverInput, read_observer_input
-from rapid.stores.results.sql import SqlStore, cast_to_text, upsert
+from rapid.stores.results.sql import DamagedPageError, SqlStore, cast_to_text, upsert
 
 log = structlog.get_logger()
 
@@ -217,6 +217,15 @@ class FeatureStore(SqlStore):
         # With the pipelines, the query can use the index of nights.
         return set(map(tuple, self._fetch(query.where(_FEATURES.pipeline.in_(pipelines)).distinct())))
 
+    def list_pointings(self, camera: str, run: str, days: Collection[int] | None = None) -> Sequence[Any]:
+        """Return the rows, without documents, of the exposures that have no catalogue; by default of all nights."""
+        columns = _FEATURES["pipeline", "day_obs", "exposure", "system", "target", "ra_deg", "dec_deg"]
+        query = sa.select(*columns).filter_by(camera=camera, run=run)
+        query = query.where(_FEATURES.system.is_distinct_from(CATALOGUE_SYSTEM))
+        if days is not None:
+            query = query.where(_FEATURES.day_obs.in_(days))
+        return self._fetch(query)
+
     def list_exposures(self, summary: ExposureSummary) -> list[int]:
         """Return the exposures of a summary's night that have features, oldest first."""
         return [position % IDS_PER_EPOCH for position in self._list_night(summary).positions]
@@ -328,8 +337,17 @@ class FeatureStore(SqlStore):
         series = SeriesKey.of(summary)
         known = self._records.setdefault(series, {})
         if unknown := [exposure for exposure in ids if exposure not in known]:
-            known |= self._parse(summary.camera, self._fetch(_BY_IDS, series._asdict() | {"ids": unknown}))
+            known |= self._parse(summary.camera, self._fetch_documents(series, unknown))
         return sorted((known[exposure] for exposure in ids if exposure in known), key=lambda record: record.position)
+
+    def _fetch_documents(self, series: SeriesKey, ids: list[int]) -> Sequence[Any]:
+        try:
+            return self._fetch(_BY_IDS, series._asdict() | {"ids": ids})
+        except DamagedPageError:
+            if len(ids) > 1:
+                return [row for exposure in ids for row in self._fetch_documents(series, [exposure])]
+            log.error("The stored features of an exposure are damaged and are ignored", exposure_id=ids[0])
+            return []
 
     def _parse(self, camera: str, rows: Iterable[tuple[int, str]]) -> dict[int, Features]:
         records, dark_skies = {}, self._dark_skies.get(camera, ())

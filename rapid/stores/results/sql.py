@@ -1,6 +1,7 @@
 """Differences between SQLite and PostgreSQL, errors of databases, and the conversion of documents for storage."""
 
 import json
+import sqlite3
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
@@ -23,6 +24,9 @@ Record = TypeVar("Record", bound=BaseModel)
 
 RECORD_ERROR_CLASSES = ("22", "23", "54")
 """Classes of SQLSTATE for a bad record: data exception, integrity constraint, program limit (long index entry)."""
+
+DAMAGE_STATES = ("XX001", "XX002")
+"""The SQLSTATEs of a damaged table and of a damaged index."""
 
 IDLE_TRANSACTION_TIMEOUT_S = 30
 """Time after which PostgreSQL ends an idle transaction, so that a frozen role cannot hold its locks for hours."""
@@ -112,6 +116,18 @@ def _is_record_error(error: Exception) -> bool:
     return isinstance(error, StatementError | UnicodeError | OverflowError | pydantic_core.PydanticSerializationError)
 
 
+class DamagedPageError(StoreError):
+    """A query has met a damaged page of the database. Queries for other rows may well succeed."""
+
+
+def _choose_error_class(error: Exception) -> type[StoreError]:
+    cause = getattr(error, "orig", None)
+    sqlite_code = getattr(cause, "sqlite_errorcode", 0) & 0xFF  # the higher bits give details
+    if sqlite_code == sqlite3.SQLITE_CORRUPT or getattr(cause, "sqlstate", None) in DAMAGE_STATES:
+        return DamagedPageError
+    return BadRecordError if _is_record_error(error) else StoreError
+
+
 @contextmanager
 def database_errors(message_prefix: str = "") -> Iterator[None]:
     """Convert errors of a database to `StoreError`, or to `BadRecordError` if it refuses only this record.
@@ -124,7 +140,7 @@ def database_errors(message_prefix: str = "") -> Iterator[None]:
     try:
         yield
     except (SQLAlchemyError, UnicodeError, OverflowError, pydantic_core.PydanticSerializationError) as error:
-        error_class = BadRecordError if _is_record_error(error) else StoreError
+        error_class = _choose_error_class(error)
         raise error_class(
             f"results store: {message_prefix}{': ' if message_prefix else ''}{error}", error=type(error).__name__
         ) from error

@@ -2,9 +2,12 @@
 
 import asyncio
 import contextlib
+import itertools
 import json
 import random
+import re
 from datetime import UTC, datetime
+from pathlib import Path
 
 import pytest
 import sqlalchemy as sa
@@ -14,7 +17,8 @@ from payloads.night.stacks import plan_stacks
 from payloads.verdict.verdict import Judgement
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
-from rapid.gather.settling import night_pass
+from rapid.gather.settling import background, night_pass
+from rapid.gather.settling import settler as settling
 from rapid.gather.settling.background import BackgroundSettler
 from rapid.gather.settling.settler import Settler
 from rapid.gather.verdict import add_verdict
@@ -24,9 +28,11 @@ from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.products.store import open_products
 from rapid.stores.results.due import DueStore, NightKey, Stage
+from rapid.stores.results.due_schema import mark_all_nights
 from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore
 from rapid.stores.results.settling_lease import SettlingLease
-from rapid.stores.results.store import open_results
+from rapid.stores.results.sql import DamagedPageError
+from rapid.stores.results.store import ResultsStore, open_results
 from replay.checking.invariant_settling import find_unsettled_results
 from tests.support.settling import settle
 from tests.support.waiting import TIMEOUT_S
@@ -34,6 +40,7 @@ from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 
 CAMERA, NOW = "LATISS", datetime(2026, 12, 1, tzinfo=UTC)
 DAYS = FIRST, SECOND, THIRD = 20261101, 20261102, 20261103
+DAMAGED = 20261020
 NO_COORDINATES = {"ra_deg": None, "dec_deg": None}
 
 
@@ -94,8 +101,48 @@ def run_keep(tmp_path, **environment):
     return CliRunner().invoke(app, command, env=environment, catch_exceptions=False)
 
 
+def damage_night(monkeypatch):
+    """Make the summaries of the night `DAMAGED` unreadable, with the error of a damaged page."""
+    read_summary = ResultsStore.latest_summary
+
+    def read_unless_damaged(self, camera, exposure, **selection):
+        if exposure // 100_000 == DAMAGED:
+            raise DamagedPageError("results store: database disk image is malformed")
+        return read_summary(self, camera, exposure, **selection)
+
+    monkeypatch.setattr(ResultsStore, "latest_summary", read_unless_damaged)
+
+
+def work_until_idle(gather):
+    while gather._work(may_pause=False):
+        pass
+
+
+def serve_reader(gather, reader, day_obs, *, max_steps, meanwhile=lambda: None):
+    """Let a gather take one step for each look of a reader, until that has its night."""
+    assert gather.lead()
+    turns, before = BackgroundSettler(gather, (), None), gather.store.list_due(CAMERA)
+    for n_steps, _ in enumerate(reader.settle([day_obs])):
+        assert n_steps < max_steps, "the reader is not served"
+        turns._work(may_pause=False)
+        meanwhile()
+
+    last_id = max((marks.last_id for marks in before), default=0)
+    left = [marks for marks in gather.store.list_due(CAMERA) if marks.stage.night.day_obs == day_obs]
+    assert day_obs == DAMAGED or all(marks.first_id > last_id for marks in left)
+
+
+@pytest.fixture
+def single_steps(monkeypatch):
+    """A slice is one step, and nobody pauses."""
+    monkeypatch.setattr(settling, "SLICE_S", -1.0)
+    monkeypatch.setattr(settling, "POLL_S", 0.0)
+    monkeypatch.setattr(background, "REST_RATIO", 0.0)
+
+
+@pytest.mark.usefixtures("single_steps")
 @pytest.mark.parametrize("seed", range(2))
-def test_any_history_ends_as_the_ordered_run(results, local, products, seed, monkeypatch):
+def test_any_history_serves_its_readers_and_ends_as_the_ordered_run(results, local, products, seed, monkeypatch):
     monkeypatch.setattr(night_pass, "N_EXPOSURES_PER_SAVE", 2)
     rng = random.Random(seed)
     events = []
@@ -105,26 +152,90 @@ def test_any_history_ends_as_the_ordered_run(results, local, products, seed, mon
             conditions |= {"n_seen": rng.randint(40, 60)} | (NO_COORDINATES if seed % 2 else {})
             events.append((expose, day_obs, seq_num, conditions))
     events += [(annotate, rng.choice(DAYS), n, fields) for n, fields in ((1, {}), (4, {}), (3, {"flag": Flag.JUNK}))]
+    for store in (local, results):
+        expose(store, DAMAGED, 1)
+    damage_night(monkeypatch)
     for act, day_obs, seq_num, options in events:
         act(local, day_obs, seq_num, **options)
-    settle(local)
+    list(Settler(local, products, load_camera(CAMERA)).settle(DAYS))
 
+    reader = Settler(results, products, load_camera(CAMERA))
     rng.shuffle(events)
     gathers = [Settler(results, products, load_camera(CAMERA)) for _ in range(2)]
     for act, day_obs, seq_num, options in events:
         act(results, day_obs, seq_num, **options)
-        for _ in range(rng.choice([0, 3, 10, 60])):
+        for _ in range(rng.choice([0, 8, 30, 120])):
             gather = rng.choice(gathers)
             if gather.lead() and (due := gather.store.list_due(CAMERA)):
-                gather.advance(rng.choice(due).stage, must_pause=lambda: rng.random() < 0.3)
+                gather.advance(rng.choice(due).stage)
+        if rng.random() < 0.3:
+            # Two passes of each stage, with one step for each exposure's features, and two for its hindsight.
+            leader = next(gather for gather in gathers if gather.lead())
+            serve_reader(leader, reader, rng.choice([DAMAGED, *DAYS]), max_steps=2 * (4 * 7 + 14))
         if rng.random() < 0.3:  # Both are killed, and the lease expires.
             gathers = [Settler(results, products, load_camera(CAMERA)) for _ in gathers]
             SettlingLease(results.engine, CAMERA).revoke()
     for gather in gathers:
         gather.release()
-    settle(results, products)
+    list(reader.settle([DAMAGED, *DAYS]))
 
+    assert results.due_nights(CAMERA) == list(reader.store.list_errors(CAMERA, "prompt")) == [DAMAGED]
     assert read_outcome(results) == read_outcome(local)
+
+
+@pytest.mark.usefixtures("single_steps")
+@pytest.mark.parametrize("day_obs", [FIRST, SECOND], ids=["an earlier night", "tonight"])
+def test_a_reader_is_served_while_its_field_recurs_faster_than_a_pass(local, products, day_obs):
+    for seq_num in (1, 2, 3):
+        expose(local, FIRST, seq_num)
+        expose(local, SECOND, seq_num)
+    steps = itertools.count(40)
+
+    def observe():
+        seq_num, phase = divmod(next(steps), 10)
+        if phase == 0:
+            expose(local, SECOND, seq_num, loss_mag=-0.001 * seq_num)
+
+    gather, reader = (Settler(local, products, load_camera(CAMERA)) for _ in range(2))
+    serve_reader(gather, reader, day_obs, max_steps=100, meanwhile=observe)
+    assert len(read_stored_hindsight(local, NightKey(CAMERA, "prompt", day_obs)).revisions) >= 3
+
+
+@pytest.mark.parametrize("header", [{}, NO_COORDINATES], ids=["by coordinates", "by name"])
+def test_after_an_upgrade_a_reader_waits_only_for_the_nights_of_its_fields(local, products, header):
+    for day_obs, field in ((FIRST, 1), (SECOND, 2), (THIRD, 1)):
+        expose(local, day_obs, 1, field=field, **{"ra_deg": 10.0 * field, "object_name": f"M {field}"} | header)
+    settle(local)
+    with local.engine.begin() as connection:
+        connection.execute(sa.text("UPDATE exposure_features SET system = exposure"))  # not yet tied to each other
+        mark_all_nights(connection)
+
+    reader = Settler(local, products, load_camera(CAMERA))
+    list(reader.settle([THIRD]))
+    left = [(marks.stage.night.day_obs, marks.stage.is_hindsight) for marks in reader.store.list_due(CAMERA)]
+    assert left == [(FIRST, True), (SECOND, False)]
+
+
+@pytest.mark.usefixtures("single_steps")
+@pytest.mark.parametrize("occasion", ["a page", "the end of observing", "a new gather"])
+def test_an_earlier_night_of_a_field_is_judged_again_only_on_occasion(local, products, monkeypatch, occasion):
+    settler = Settler(local, products, load_camera(CAMERA))
+    gather = BackgroundSettler(settler, (), None)
+    for day_obs, loss_mag in ((FIRST, 1.0), (SECOND, 0.0)):
+        for seq_num in (1, 2, 3):
+            expose(local, day_obs, seq_num, loss_mag=loss_mag)
+        work_until_idle(gather)
+    assert count_bad(local) == 0
+
+    if occasion == "a page":
+        list(Settler(local, products, load_camera(CAMERA)).settle([FIRST], waits=False))
+    elif occasion == "a new gather":
+        gather = BackgroundSettler(settler, (), None)
+    else:
+        monkeypatch.setattr(background, "QUIET_S", 0.0)
+        expose(local, SECOND, 4)
+    work_until_idle(gather)
+    assert count_bad(local) == 3
 
 
 def test_the_invariant_of_the_replay_finds_a_night_whose_features_were_not_renewed(local):
@@ -245,6 +356,25 @@ def test_a_night_that_fails_stays_due_and_stops_no_other(local, tmp_path, monkey
         expose(local, day_obs, 1)
     assert "may be incomplete, and are not stored: ValueError" in run_keep(tmp_path).stderr
     assert local.due_nights(CAMERA) == [FIRST]
+
+
+@pytest.mark.parametrize("table", ["exposure_summary", "detector_result", "exposure_features"])
+def test_a_damaged_page_in_an_earlier_night_of_the_field_does_not_stop_tonight(local, products, table):
+    for seq_num in (1, 2):
+        expose(local, FIRST, seq_num)
+    with local.engine.begin() as connection:
+        padded = f"UPDATE {table} SET document = document || :blanks WHERE exposure % 10 = 1"  # noqa: S608 - a constant
+        connection.execute(sa.text(padded), {"blanks": " " * 14_000})
+    local.close()
+    path = Path(local.engine.url.database)
+    path.write_bytes(re.sub(rb"(?s)\0... {4092}", bytes(4096), path.read_bytes()))
+    with pytest.raises(DamagedPageError):
+        local._fetch(sa.select(sa.column("document")).select_from(sa.table(table)))
+
+    expose(local, SECOND, 1, loss_mag=1.0)
+    list(Settler(local, products, load_camera(CAMERA)).settle([SECOND]))
+    assert SECOND not in local.due_nights(CAMERA)
+    assert [exposure.grade for exposure in read_exposures(local, [SECOND])] == [Judgement.BAD]
 
 
 def test_a_command_on_read_only_data_settles_a_copy(local, tmp_path):

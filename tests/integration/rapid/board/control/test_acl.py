@@ -321,7 +321,8 @@ PERMISSIONS = {
     "set RubinTV's controls": [("SET", "RUBINTV_CONTROL_X", 1)],
     "write RubinTV's status": [("XADD", "stream:CLUSTER_STATUS_X", "*", "x", 1)],
     "load functions": [("FUNCTION", "LOAD", "x")],
-    "administer": [("FLUSHALL",), ("CLIENT", "PAUSE", 1), ("CLIENT", "KILL", "TYPE", "normal"), ("CONFIG", "SET", "a", 1)],
+    "disconnect clients": [("CLIENT", "KILL", "TYPE", "normal")],
+    "administer": [("FLUSHALL",), ("CLIENT", "PAUSE", 1), ("CONFIG", "SET", "a", 1)],
 }  # fmt: skip
 """Commands that exercise each permission in the manual's table."""
 

@@ -107,8 +107,7 @@ async def test_a_campaign_processes_only_the_selected_exposures(stage, raws, sel
     await night(stage, raws)
     request = await start(stage, **select)
     await stage.wait_for_state(request, "running")
-    await stage.work()
-    await request.wait(TIMEOUT_S)
+    await work_until_done(stage, request)
     processed = {s.exposure for s in stage.results.summaries(stage.camera.name, run="v2")}
     assert processed == {exposure(seq_num) for seq_num in seq_nums}
 

@@ -4,6 +4,7 @@ import io
 import json
 import os
 import threading
+from contextlib import closing
 from functools import partial
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
@@ -25,6 +26,7 @@ from rapid.outside.arrival.models import ExpectedSensors, RawArrived, RawQuarant
 from rapid.outside.arrival.source import open_source, read_raw
 from rapid.outside.arrival.webhook import notify_router
 from rapid.stores.products.s3 import S3Store, parse_store_url
+from rapid.stores.results.store import open_results
 from tests.support.raws import make_raw, raw_name
 from tests.support.s3 import serve_s3
 from tests.support.valkey import serve_valkey
@@ -390,9 +392,9 @@ async def post(source, body: bytes, forward=None) -> httpx.Response:
 async def test_a_standby_passes_notifications_on_to_the_leader(bucket, notified_watch, lsstcam, tmp_path):
     standby = BucketSource(parse_store_url(bucket.url), camera=lsstcam)
     settings = ServiceSettings(buckets=[notified_watch.source])
-    with serve_valkey(tmp_path / "valkey") as server:
+    with serve_valkey(tmp_path / "valkey") as server, closing(open_results(":memory:")) as results:
         async with AsyncJobQueue(server.url, lsstcam.name) as job_queue:
-            leader = ForwardedNotifications(LeaderContext(lsstcam, job_queue, None, settings=settings))
+            leader = ForwardedNotifications(LeaderContext(lsstcam, job_queue, results, settings=settings))
             body = make_notification(bucket.record_of(bucket.put_raw(1)))
             async with background_tasks(leader.run()):
                 await post(standby, body, partial(forward_to_leader, job_queue, [standby]))

@@ -33,6 +33,7 @@ from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.s3 import parse_store_url
 from rapid.stores.results.control_log import ControlLog
+from rapid.stores.results.due import DueStore
 from rapid.stores.results.models import DetectorStatus
 from rapid.stores.trends.alarms import AlarmStore
 from tests.integration.rapid.outside.kafka.conftest import Broker
@@ -334,6 +335,15 @@ async def test_a_loss_of_the_data_in_redis_is_reported_for_a_while(night):
         assert "has lost its data" in (await night.wait_for_alert("board_lost_data")).problem.text
         await night.board.connection.run(expire(f"{night.board.prefix}data_lost"))
         await night.wait_for_alert("board_lost_data", "resolve")
+
+
+async def test_a_night_whose_pass_fails_raises_an_alert(night):
+    await night.expose(1, "g")
+    store = DueStore(night.results.engine)
+    store.set_error(store.list_due(CAMERA.name)[0].stage, "the disk image is malformed\n[SQL: SELECT]")
+    async with night.head("alerts: [{name: stuck_nights, for_s: 0}]"):
+        alert = await night.wait_for_alert("stuck_nights")
+    assert alert.problem.text.endswith("20251120: the disk image is malformed.")
 
 
 async def test_the_alarms_of_a_day_are_one_alert_until_they_are_acknowledged(night):
