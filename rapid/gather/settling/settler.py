@@ -134,7 +134,7 @@ class Settler:
                     break
         except LeaseLostError:
             self._is_leader = False
-        except Exception as error:  # One night fails alone.
+        except Exception as error:  # noqa: BLE001 - one night fails alone
             self._record_failure(stage, error)
             return False
         return True

@@ -79,9 +79,9 @@ def test_all_workers_write_at_once_through_one_pooler(pooled_url):
         assert n_connections <= int(read_pooler_parameters()["max_db_connections"])
 
 
-def test_a_pipeline_reads_and_writes_a_butler_through_the_pooler(pooled_url, tmp_path):
+def test_a_pipeline_reads_and_writes_a_butler_through_the_pooler(postgres_url, pooled_url, tmp_path):
     limit_postgresql_waits()  # as a worker does
-    with psycopg.connect(pooled_url, autocommit=True) as administrator:
+    with psycopg.connect(postgres_url, autocommit=True) as administrator:
         administrator.execute("CREATE EXTENSION btree_gist")
     database = pooled_url.replace("://", "+psycopg://")
     root = make_repository(str(tmp_path), Config({"registry": {"db": database, "namespace": "public"}}))

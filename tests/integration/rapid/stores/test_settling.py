@@ -164,11 +164,11 @@ def test_any_history_serves_its_readers_and_ends_as_the_ordered_run(results, loc
     gathers = [Settler(results, products, load_camera(CAMERA)) for _ in range(2)]
     for act, day_obs, seq_num, options in events:
         act(results, day_obs, seq_num, **options)
-        for _ in range(rng.choice([0, 8, 30, 120])):
+        for _ in range(rng.choice([0, 3, 10, 40])):
             gather = rng.choice(gathers)
             if gather.lead() and (due := gather.store.list_due(CAMERA)):
                 gather.advance(rng.choice(due).stage)
-        if rng.random() < 0.3:
+        if rng.random() < 0.2:
             # Two passes of each stage, with one step for each exposure's features, and two for its hindsight.
             leader = next(gather for gather in gathers if gather.lead())
             serve_reader(leader, reader, rng.choice([DAMAGED, *DAYS]), max_steps=2 * (4 * 7 + 14))

@@ -343,7 +343,7 @@ async def test_a_night_whose_pass_fails_raises_an_alert(night):
     store.set_error(store.list_due(CAMERA.name)[0].stage, "the disk image is malformed\n[SQL: SELECT]")
     async with night.head("alerts: [{name: stuck_nights, for_s: 0}]"):
         alert = await night.wait_for_alert("stuck_nights")
-    assert alert.problem.text.endswith("20251120: the disk image is malformed.")
+    assert "20251120: the disk image is malformed. " in alert.problem.text
 
 
 async def test_the_alarms_of_a_day_are_one_alert_until_they_are_acknowledged(night):
