@@ -159,7 +159,8 @@ def main() -> None:
     """Serve requests on standard input and output. Anything that C code prints is discarded."""
     import resource
 
-    resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
+    with contextlib.suppress(OSError, ValueError):  # macOS may refuse it, and so does Linux if its limit is lower.
+        resource.setrlimit(resource.RLIMIT_AS, (MAX_MEMORY_BYTES, MAX_MEMORY_BYTES))
     resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
     responses = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)

@@ -1,5 +1,6 @@
 """The child process that runs visit-level pipelines of the LSST Science Pipelines for `rapid.gather.visit_pipeline`."""
 
+import contextlib
 import json
 import resource
 from dataclasses import dataclass, field
@@ -54,7 +55,8 @@ def _limit_memory(memory_mb: int) -> None:
     """Make further allocations fail beyond a limit. At a container's own limit, the kernel would kill the gather too."""
     # Unlike RLIMIT_AS, this counts neither libraries nor address space that is only reserved.
     _, hard_limit = resource.getrlimit(resource.RLIMIT_DATA)
-    resource.setrlimit(resource.RLIMIT_DATA, (memory_mb * 10**6, hard_limit))
+    with contextlib.suppress(OSError, ValueError):  # macOS may refuse it, and so does Linux if its limit is lower.
+        resource.setrlimit(resource.RLIMIT_DATA, (memory_mb * 10**6, hard_limit))
 
 
 @lru_cache(maxsize=4)

@@ -175,4 +175,9 @@ def read_running_settings(data: Path) -> dict[str, str]:
 
 def _read_command_line(pid: int) -> str:
     """Return a process's command line, which distinguishes it from a later process with the same pid."""
-    return Path(f"/proc/{pid}/cmdline").read_text(encoding="utf-8", errors="replace")
+    import psutil  # Most commands find no running system, and start faster without it.
+
+    try:
+        return "".join(f"{argument}\0" for argument in psutil.Process(pid).cmdline())
+    except psutil.Error as error:
+        raise ProcessLookupError(pid) from error

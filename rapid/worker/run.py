@@ -156,7 +156,8 @@ def _read_memory_mb() -> dict[str, float]:
 
     The peak counts the pages of memory-mapped calibs, which all workers of a machine share; ``anon_mb`` does not.
     """
-    sizes_mb = {"VmHWM": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024.0, "RssAnon": 0.0}
+    units_per_mb = 1024**2 if sys.platform == "darwin" else 1024  # macOS counts bytes, and Linux KiB.
+    sizes_mb = {"VmHWM": resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / units_per_mb, "RssAnon": 0.0}
     with contextlib.suppress(OSError):
         for line in Path("/proc/self/status").read_text(encoding="ascii").splitlines():
             name, _, value = line.partition(":")

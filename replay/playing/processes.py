@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import psutil
+import structlog
 
 CYCLE_S = 0.1
 """Duration of one stop-and-run cycle of a slowed process [s]."""
@@ -78,7 +79,14 @@ def _process_tree(pid: int) -> Iterator[psutil.Process]:
 
 
 def fill_disk(pid: int, for_s: float) -> threading.Timer:
-    """Refuse all writes of a role and its child processes for a while, as on a full disk."""
+    """Refuse all writes of a role and its child processes for a while, as on a full disk.
+
+    Only Linux can limit another process. Elsewhere the role is frozen instead, which must not change the results either.
+    """
+    if not hasattr(resource, "prlimit"):
+        structlog.get_logger().warning("A full disk cannot be simulated on this system, so the role is frozen instead")
+        return freeze(pid, for_s)
+
     saved_limits: dict[int, tuple[int, int]] = {}
     for process in _process_tree(pid):
         with contextlib.suppress(psutil.Error, OSError):
