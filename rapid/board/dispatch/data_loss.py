@@ -11,10 +11,9 @@ REPORTED_FOR_S = 1800
 
 def read_data_id(prefix: str) -> RedisOperation[bytes]:
     """Return an id that lasts as long as the server's data, also over a restart."""
-    data_id: bytes | None
     while (data_id := (yield Command(("GET", f"{prefix}data_id")))) is None:
         yield Command(("SET", f"{prefix}data_id", uuid.uuid4().hex, "NX"))
-    return data_id
+    return bytes(data_id)
 
 
 def record_data_loss(prefix: str) -> RedisOperation[None]:

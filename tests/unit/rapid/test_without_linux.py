@@ -12,8 +12,8 @@ from tests.support.waiting import TIMEOUT_S, wait_until
 
 
 def test_a_running_system_is_found_only_while_its_process_exists(tmp_path):
-    with write_running_settings(tmp_path, {"camera": "LATISS"}):
-        assert read_running_settings(tmp_path) == {"camera": "LATISS"}
+    with write_running_settings(tmp_path, {"raws": "/raws"}):
+        assert read_running_settings(tmp_path) == {"raws": "/raws"}
         path = tmp_path / RUNNING_FILE
         path.write_text(path.read_text().replace(f'"pid": {psutil.Process().pid}', '"pid": 99999999'))
         assert read_running_settings(tmp_path) == {}

@@ -34,6 +34,9 @@ def test_every_key_in_the_functions_is_in_the_table() -> None:
         "publish_sent",
         "ingested",
         "silent_stores",
+        "data_id",
+        "data_lost",
+        "notifications",
         "visit",
         "visit_detectors",
         "visits",
@@ -86,10 +89,9 @@ def test_no_function_scans_the_keys_or_trusts_another_clock() -> None:
 
 def test_the_library_is_known_by_its_checksum() -> None:
     source = library_source()
-    name = re.findall(r"register_function\('(rapid_v1_is_[0-9a-f]+)'", source)
-    assert len(name) == 2, "that of the earlier release, and ours"
-    assert is_loaded([[b"library_name", b"rapid_v1", b"functions", [[b"name", name[1].encode()]]]])
-    assert not is_loaded([[b"library_name", b"rapid_v1", b"functions", [[b"name", name[0].encode()]]]])
+    (name,) = re.findall(r"register_function\('(rapid_v1_is_[0-9a-f]+)'", source)
+    assert is_loaded([[b"library_name", b"rapid_v1", b"functions", [[b"name", name.encode()]]]])
+    assert not is_loaded([[b"library_name", b"rapid_v1", b"functions", [[b"name", b"rapid_v1_is_0"]]]])
     assert function_name("claim") == "rapid_v1_claim"
 
 
