@@ -27,7 +27,7 @@ KINDS = {"StatefulSet", "PodDisruptionBudget", "PriorityClass", "ServiceAccount"
 
 def apply_workers(plane: ControlPlane, *arguments: str) -> None:
     """Apply the summit's workers, with the backlog group at its maximum, and the controller's account."""
-    rendered = render_chart(*SUMMIT, "--set=workers.backlog.replicas=16", *arguments)
+    rendered = render_chart(*SUMMIT, "--set=workers.backlog.replicas=16,pooler.enabled=false", *arguments)
     objects = [copy.deepcopy(item) for item in rendered if item["kind"] in KINDS]
     for group in (item for item in objects if item["kind"] == "StatefulSet"):
         group["spec"]["template"]["spec"]["nodeName"] = "hollow"

@@ -47,7 +47,7 @@ class StoredHindsight:
     def read(self, day_obs: int) -> Hindsight:
         """Return what is stored for a night; the same object until that changes. This blocks."""
         night = self.name_night(day_obs)
-        if self.store.may_change(night):
+        if self.store.is_due(night):
             self.renewing.add(day_obs)
             self.shown_as_due.add(day_obs)
         else:

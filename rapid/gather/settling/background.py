@@ -4,12 +4,12 @@ import asyncio
 import contextlib
 import math
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Awaitable, Callable, Collection
 
 import structlog
 
-from rapid.base.runtime.backoff import wait_for_event
+from rapid.base.runtime.backoff import backoff_delay, wait_for_event
 from rapid.base.runtime.outage import Outage
 from rapid.board.dispatch.models import PROMPT
 from rapid.errors import ConfigurationError, StoreError
@@ -28,7 +28,7 @@ MAX_YIELD_S = 2.0
 REST_RATIO = 5.0
 """Pause before a stage is repeated, in units of its CPU time, so that one pass serves many arrivals."""
 RETRY_S = 30.0
-"""Pause after a failure."""
+"""Longest pause after a failure. The first ones are shorter, because the cause may be a short outage."""
 QUIET_S = 1800.0
 """Time without new features after which all nights are compared with each other again. It outlasts a long exposure."""
 
@@ -56,6 +56,7 @@ class BackgroundSettler:
         self._next_check_s = math.inf
         self._is_readers_turn = False
         self._cpu_s: defaultdict[Stage, float] = defaultdict(float)
+        self._n_failures: Counter[Stage] = Counter()
         self._resting_until_s: dict[Stage, float] = {}
 
     async def run(self, stop: asyncio.Event) -> None:
@@ -96,11 +97,21 @@ class BackgroundSettler:
         has_succeeded = self._settler.advance(stage, must_pause=lambda: may_pause and bool(self._gather_jobs))
         self._cpu_s[stage] += time.thread_time() - start_s
         if stage not in self._settler.begun:
-            rest_s = REST_RATIO * self._cpu_s.pop(stage)
-            self._resting_until_s[stage] = time.monotonic() + (rest_s if has_succeeded else RETRY_S)
-            if has_succeeded and not stage.is_hindsight:
-                self._next_check_s = time.monotonic() + QUIET_S
+            self._rest(stage, has_succeeded=has_succeeded)
         return True
+
+    def _rest(self, stage: Stage, *, has_succeeded: bool) -> None:
+        """Put off the next pass of a stage that has ended, and after new features also the check of all nights."""
+        rest_s = REST_RATIO * self._cpu_s.pop(stage)
+        if has_succeeded:
+            del self._n_failures[stage]
+        else:
+            self._n_failures[stage] += 1
+            rest_s = max(rest_s, backoff_delay(self._n_failures[stage], POLL_S, RETRY_S))
+        self._resting_until_s[stage] = time.monotonic() + rest_s
+
+        if has_succeeded and not stage.is_hindsight:
+            self._next_check_s = time.monotonic() + QUIET_S
 
     def _choose_stage(self) -> Stage | None:
         """Return the stage to work on: tonight's features, what a reader waits for, tonight's hindsight, the rest.

@@ -112,12 +112,6 @@ class DueStore(SqlStore):
         """Return whether a night has a mark."""
         return bool(self._fetch(sa.select(_DUE.id).filter_by(**night._asdict()).limit(1)))
 
-    def may_change(self, night: NightKey) -> bool:
-        """Return whether a night has a mark, or may get one from the pass over another night."""
-        of_run = sa.select(_DUE.id).filter_by(camera=night.camera, run=night.run)
-        is_spreading = sa.and_(~_IS_HINDSIGHT, _DUE.error.is_(None))
-        return bool(self._fetch(of_run.where(sa.or_(_DUE.day_obs == night.day_obs, is_spreading)).limit(1)))
-
     def list_errors(self, camera: str, run: str) -> dict[int, str]:
         """Return why the last pass has failed, for each night in which it has."""
         failed = (marks for marks in self.list_due(camera) if marks.stage.night.run == run)
