@@ -99,6 +99,16 @@ class InjectedCauses(FiniteFrozenModel):
     open_loop: bool = Field(
         default=False, exclude_if=not_, description="The active optics are off; a telescope as built loses its figure."
     )
+    light_leak_e_s: float = Field(
+        default=0.0, ge=0, exclude_if=not_, description="Even light that passes the closed shutter [electron/px/s]."
+    )
+    shade: float = Field(
+        default=0.0,
+        ge=0,
+        le=1,
+        exclude_if=not_,
+        description="Loss of light that grows across each CCD to this fraction.",
+    )
 
     @property
     def moves_stars(self) -> bool:

@@ -84,6 +84,7 @@ class PlannedExposure(FiniteFrozenModel):
     """The turbulence model of ray-traced stars; None for Moffat stars."""
     # Left out when absent, so that recordings without an ordinary sky keep their format.
     scene: Scene | None = Field(default=None, exclude_if=lambda scene: scene is None)
+    has_real_sensors: bool = Field(default=False, exclude_if=lambda is_real: not is_real)
     as_built: AsBuilt | None = Field(default=None, exclude_if=lambda state: state is None)
     reason: str | None = Field(default=None, exclude_if=not_)
     program: str | None = Field(default=None, exclude_if=not_)
@@ -142,6 +143,11 @@ class NightPlan(FiniteFrozenModel):
         default=None,
         description="Rubin's telescope as designed, or with its real aberrations, throughput and dead parts. By default "
         "as_built for LSSTCam under an ordinary sky.",
+    )
+    with_real_sensors: bool = Field(
+        default=False,
+        exclude_if=lambda is_real: not is_real,
+        description="Add what healthy CCDs have: round particle hits, hot columns, dim edges and a drifting bias.",
     )
     with_catalogue: bool = Field(default=False, description="Write the stars as a reference catalogue.")
     with_telemetry: bool = Field(default=False, description="Write the telemetry of the Simonyi Survey Telescope.")
@@ -243,6 +249,7 @@ class NightPlan(FiniteFrozenModel):
                         values["seeing_arcsec"] *= 1 + 0.06 * math.sin(1.7 * seq_num)
                         if isinstance(block, ScienceBlock) and block.target:
                             values["scene"] = _make_scene(block.target, values, camera)
+                values["has_real_sensors"] = self.with_real_sensors
                 if telescope is not None:
                     band = filter_to_band(values["physical_filter"])
                     values["as_built"] = (

@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
-from replay.simulated import extended_sources, kernels
+from replay.simulated import extended_sources, kernels, real_sensors
 from replay.simulated.as_built import vignette
 from replay.simulated.bleeds import add_bleeds, add_edge_bleed
 from replay.simulated.blurred_moffat_stars import add_blurred_moffat_stars
@@ -419,7 +419,7 @@ class Renderer:
         signal = self._buffers.get("signal", shape)
         vig_a, vig_b = vignetting_coefficients(self.camera, is_as_built=exposure.as_built is not None)
         has_real_vignetting = exposure.as_built is not None and exposure.as_built.has_real_camera
-        dark_e = truth.dark_current_e_s * exposure.dark_time_s
+        dark_e = (truth.dark_current_e_s + exposure.causes.light_leak_e_s) * exposure.dark_time_s
         if has_real_vignetting:
             vig_a = vig_b = 0.0
         w_mm, h_mm = detector.focal_plane_size_mm
@@ -441,6 +441,7 @@ class Renderer:
             signal -= np.float32(dark_e)
             vignette(signal, detector)
             signal += np.float32(dark_e)
+        self._add_imperfections(signal, exposure, detector)
         signal[truth.hot_y, truth.hot_x] += truth.hot_rate_e_s * np.float32(exposure.dark_time_s)
         if level_e:
             signal[:, truth.bad_columns] *= np.float32(0.3)
@@ -463,6 +464,16 @@ class Renderer:
             if amp.name in exposure.causes.jumping_amps.get(detector.id, ()):
                 stack[index] += _make_bias_jumps(stack.shape[1])[:, None]
         return stack, stars
+
+    def _add_imperfections(self, signal: NDArray[np.float32], exposure: PlannedExposure, detector: Detector) -> None:
+        if exposure.causes.shade:
+            signal *= np.linspace(1.0, 1.0 - exposure.causes.shade, detector.width, dtype=np.float32)
+        if exposure.has_real_sensors:
+            seeds = {"seed": self.seed, "exposure_id": exposure.exposure_id}
+            real_sensors.dim_edges(signal)
+            real_sensors.add_stray_charge(signal, detector, dark_time_s=exposure.dark_time_s, **seeds)
+            for amp, offset_e in zip(detector.amps, real_sensors.draw_bias_offsets_e(detector, **seeds), strict=True):
+                signal[amp.trimmed.slices] += np.float32(offset_e)
 
     def _read_out(
         self,
