@@ -33,6 +33,8 @@ def find_alarms(
     findings = search_for_changes(
         metric_values, policy.scale, policy.search, from_day=day_obs_to_date(from_day).toordinal()
     )
+    if policy.only_rises:
+        findings = [finding for finding in findings if finding.size > 0 or finding.kind is Kind.MISSING]
     findings = _merge_by_raft(findings, channels)
     return [_make_alarm(finding, series, channels, columns, days, policy.scale, now) for finding in findings]
 

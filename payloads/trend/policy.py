@@ -36,6 +36,7 @@ class MetricPolicy(FrozenModel):
         default=0.0, ge=0, allow_inf_nan=False, description="Minimum change that raises an alarm."
     )
     alarms: bool = True
+    only_rises: bool = Field(default=False, description="Whether a falling value raises no alarm.")
     sigma: float = Field(default=9.0, ge=4, le=100, description="Minimum significance of a step or drift.")
     outlier_sigma: float = Field(
         default=10.0, ge=4, le=1000, description="Minimum significance of a single bad exposure."
