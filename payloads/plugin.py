@@ -48,9 +48,24 @@ class CalibsWithAlternatives(Calibs, Protocol):
         """Return a provider that gives the next best calib in place of this one, or none."""
         ...
 
+    def find_contest(self, kind: str) -> "tuple[CalibPlane, CalibPlane] | None":
+        """Return a calib that awaits the decision of the sky, and the calib that it would replace; usually None."""
+        ...
+
+    def find_by_id(self, kind: str, calib_id: str) -> "CalibPlane | None":
+        """Return a certain calib, if it is certified and fits the frame."""
+        ...
+
+    def with_choice(self, kind: str, calib: "CalibPlane") -> "CalibsWithAlternatives":
+        """Return a provider that gives this calib for its kind."""
+        ...
+
 
 EXCLUDED = "excluded"
 """Column of a calib's table: 1 for an amplifier that was excluded in all input exposures, and so has no data."""
+
+APPLIED_GAIN = "applied_gain"
+"""Column of a calib's table: the gain that it was made with [electron/ADU]. Without it, that of the camera's definition."""
 
 
 _Array = TypeVar("_Array")
@@ -84,7 +99,7 @@ class CalibPlane:
     calib_id
         Its identity in the calib store, for the provenance.
     image : ndarray of shape (height, width), float32
-        bias: electron; dark: electron/s; flat: dimensionless, mean 1. Read-only. Reading this attribute converts the
+        bias: electron; dark: electron/s; flat: dimensionless, about 1. Read-only. Reading this attribute converts the
         whole stored plane; `pixels` converts only the regions that are indexed.
     variance : ndarray of shape (height, width), float32
         In the image's unit squared, or None. A stored calib has one value for each block of 16 by 16 pixels.
@@ -101,6 +116,10 @@ class CalibPlane:
         The calibs that were applied to its exposures, by kind.
     conditions
         How its exposures were taken, if that is recorded. A dark may include the bias, and rows may be in another order.
+    is_from_observatory
+        Whether it was imported from a Butler repository. Such a flat is normalised over the whole focal plane.
+    is_trusted
+        Whether the observatory or a person has certified it. It is then applied even if it harms the image.
     """
 
     calib_id: str
@@ -112,6 +131,8 @@ class CalibPlane:
     missing_bits: NDArray[np.uint8] | None = field(default=None, kw_only=True)
     calib_ids: Mapping[str, str] = field(default_factory=dict, kw_only=True)
     conditions: CalibConditions | None = field(default=None, kw_only=True)
+    is_from_observatory: bool = field(default=False, kw_only=True)
+    is_trusted: bool = field(default=False, kw_only=True)
 
     @property
     def pixels(self) -> CalibPixels:
@@ -153,7 +174,7 @@ class NoCalibs:
 class CalibsWithReplacement:
     """A view of the certified calibs in which one is replaced."""
 
-    def __init__(self, calibs: Calibs, kind: str, plane: CalibPlane) -> None:
+    def __init__(self, calibs: Calibs, kind: str, plane: CalibPlane | None) -> None:
         self._calibs = calibs
         self._kind = kind
         self._plane = plane
@@ -229,6 +250,8 @@ class Frame:
     """For a payload that combines exposures: functions that load the other frames, one at a time."""
     input_ids: tuple[int, ...] = field(default=(), kw_only=True)
     """The exposure ids of `inputs`, if they are known without loading them."""
+    skipped_inputs: dict[int, str] = field(default_factory=dict, kw_only=True)
+    """When a calib is built: the exposures of `inputs` that were left out, with the reason."""
     excluded_amps: Mapping[str, str] = field(default_factory=dict)
     """Amplifiers that were excluded during the exposure, with the reason. They are masked and not measured."""
     strips: RowStrips | None = field(default=None, kw_only=True)

@@ -17,7 +17,6 @@ from payloads.isr.colours import grey_sample, has_colour_filters
 from payloads.isr.statistics import clipped_statistics
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.plugin import Frame, Metric, PayloadConfig
-from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.models import ImageType
 
 MIN_HOT_SIGMA = 5.0
@@ -97,7 +96,7 @@ class CalibrationStatistics:
             elif image_type is ImageType.DARK:
                 amp_metrics |= self._dark_metrics(frame, statistics, gain, box)
                 amp_metrics["dark_current_e_per_s"] = amp_metrics["dark_current_e_per_s"] if is_offset_removed else None
-                if not (is_offset_removed or has_rubin_headers(frame.camera)):
+                if not is_offset_removed:
                     frame.metrics["includes_bias"] = 1
             elif image_type is ImageType.FLAT:
                 if statistics is not None and has_colour_filters(frame.header):
@@ -124,9 +123,7 @@ class CalibrationStatistics:
         if statistics is None or frame.image is None or not time_s:
             return {"dark_current_e_per_s": None, "n_hot_px": None}
         mask_bits = NO_MASK if frame.mask is None else frame.mask
-        excess = self.config.hot_e_per_s * time_s / gain
-        if not has_rubin_headers(frame.camera):
-            excess = max(excess, MIN_HOT_SIGMA * statistics.stdev)
+        excess = max(self.config.hot_e_per_s * time_s / gain, MIN_HOT_SIGMA * statistics.stdev)
         threshold = statistics.mean + excess
         return {
             "dark_current_e_per_s": statistics.mean * gain / time_s,

@@ -16,6 +16,7 @@ from payloads.combine.kernels import N_SIGMA
 from payloads.isr.calib_rows import CalibRows, make_calib_rows, read_calib_row
 from payloads.isr.colours import has_colour_filters
 from payloads.isr.corrections import BIAS_SCATTER_KEY
+from payloads.isr.gains import find_gain_change, find_gains_for_flat, find_measured_gains
 from payloads.kernel import kernel
 from payloads.mask import CR, NOT_FOR_STATISTICS
 from payloads.measured import as_finite_float
@@ -107,7 +108,18 @@ def _apply_certified_calib(frame: Frame) -> NDArray[np.float32] | None:
     factor = (frame.info.dark_time_s or frame.info.exposure_time_s) if kind == "dark" else 1.0
     if not factor:
         return None
-    return apply_calib(frame.image, calib.pixels, factor=factor, is_flat=kind == "flat")
+
+    amps = frame.detector.amps
+    gains = find_measured_gains(amps, frame.calibs.get("ptc"))
+    if kind != "flat":
+        return apply_calib(
+            frame.image, calib.pixels, factor=factor * find_gain_change(amps, calib, gains), is_flat=False
+        )
+    residual = apply_calib(frame.image, calib.pixels, factor=1.0, is_flat=True)
+    for amp, ratio in zip(amps, find_gains_for_flat(amps, calib, gains) / gains, strict=True):
+        if ratio != 1.0:
+            residual[amp.trimmed.slices] *= np.float32(ratio)
+    return residual
 
 
 def apply_calib(image: NDArray[np.float32], calib: CalibPixels, *, factor: float, is_flat: bool) -> NDArray[np.float32]:
@@ -190,6 +202,13 @@ def _bias_variance(frame: Frame, amp: Amp) -> float | None:
     return as_finite_float(bias.variance_pixels.measure_median(*amp.trimmed.slices))
 
 
+def describe_usual_noise(bias: CalibPlane | None, amp: Amp) -> dict[str, Metric]:
+    """Return the metric of the read noise that an amplifier had in the exposures of the master bias, if that is known."""
+    row = bias.table.get(amp.name, {}) if bias else {}
+    noise_e = row.get("expected_scatter_electron" if amp.has_overscan else BIAS_SCATTER_KEY)
+    return {"read_noise_usual_e": noise_e} if noise_e else {}
+
+
 def add_residuals(
     frame: Frame, metrics_by_amp: dict[str, dict[str, Metric]], *, clip_sigma: float, n_iterations: int
 ) -> None:
@@ -198,7 +217,7 @@ def add_residuals(
     ``residual_mean_e``, ``residual_stdev_e`` and ``residual_n_px`` (clipped), ``residual_calib_variance_e2`` (what the calib
     itself adds to a pixel's variance), ``cr_noise_e`` (scatter of all pixels but
     cosmic rays and bad ones, not clipped), ``amp_corner_e``, and ``read_noise_expected_e`` with ``read_noise_source``:
-    ptc, bias (for cameras without overscan) or camera. A flat of an amplifier with an uncertain gain also gets
+    ptc, bias (for cameras without overscan) or camera, and ``read_noise_usual_e`` from the master bias. A flat of an amplifier with an uncertain gain also gets
     ``residual_gain_ratio``: the gain that was measured in the inputs of the master flat, over the gain in use. A dark
     gets ``residual_bias_variance_e2``, and a flat the metrics of `payloads.calib_stats.illumination.measure_illumination`.
     """
@@ -223,6 +242,7 @@ def add_residuals(
             amp_metrics |= {"read_noise_expected_e": float(scatter), "read_noise_source": "bias"}
         else:
             amp_metrics |= {"read_noise_expected_e": amp.read_noise, "read_noise_source": "camera"}
+        amp_metrics |= describe_usual_noise(bias, amp)
         gain = 1.0 if frame.unit == "electron" else amp.gain
         corner = measure_region(
             frame.image if residual is None else residual,

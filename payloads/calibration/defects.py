@@ -35,6 +35,9 @@ More would only take longer.
 MARGINAL_FRACTION = 0.5
 """Fraction of a defect threshold above which unmasked pixels are counted as marginal outliers."""
 
+EDGE_PX = 9
+"""Width of the border in which a thick CCD responds less (SITCOMTN-148). The flat corrects that, so it has no outliers."""
+
 
 class DefectsConfig(PayloadConfig):
     """The thresholds for defects."""
@@ -136,6 +139,14 @@ def mask_bad_columns(bad: NDArray[np.bool_], *, min_count: int, gap: int) -> tup
     return is_masked, len(bad_columns)
 
 
+def _find_inner_region(amp: Amp, shape: tuple[int, ...]) -> tuple[slice, ...]:
+    """Return the part of an amplifier's image that is not at the edge of a detector of this shape."""
+    return tuple(
+        slice(max(EDGE_PX - axis.start, 0), max(side - EDGE_PX - axis.start, 0))
+        for axis, side in zip(amp.trimmed.slices, shape, strict=True)
+    )
+
+
 def _mark_amp(
     amp: Amp, dark: _Master | None, flat: _Master | None, bits: NDArray[np.uint8], config: DefectsConfig
 ) -> tuple[int, float]:
@@ -162,7 +173,8 @@ def _mark_amp(
         bits[response < min(config.cold_fraction, 1.0 - noise_limit)] |= COLD
         bits[response > max(config.bright_fraction, 1.0 + noise_limit)] |= HOT
         limit = max(MARGINAL_FRACTION * (1.0 - config.cold_fraction), noise_limit)
-        marginal |= (response < 1.0 - limit) | (response > 1.0 + limit)
+        inner = _find_inner_region(amp, flat.pixels.shape)
+        marginal[inner] |= (response[inner] < 1.0 - limit) | (response[inner] > 1.0 + limit)
     # In a small amp, half of a column's pixels are enough to make it bad.
     min_pixels = min(config.column_pixels, max(amp.trimmed.height // 2, 2))
     is_masked, n_columns = mask_bad_columns(bits != 0, min_count=min_pixels, gap=config.column_gap)

@@ -17,6 +17,14 @@ class ValidityConfig(PayloadConfig):
     )
 
 
+class UselessInputError(PayloadError):
+    """An exposure has nothing to contribute to a calib, which can still be built from the others."""
+
+    def __init__(self, info: ExposureInfo, problem: str) -> None:
+        super().__init__(f"exposure {info.exposure_id} {problem}", exposure=info.exposure_id)
+        self.reason = f"it {problem}"
+
+
 def refuse_input(info: ExposureInfo, problem: str) -> PayloadError:
     """Return the error for an exposure from which a calib cannot be built."""
     return PayloadError(f"exposure {info.exposure_id} {problem}", exposure=info.exposure_id)

@@ -18,9 +18,11 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
+from payloads.combine.comparison import SERIES_SCATTER_METRIC
 from payloads.combine.contamination import count_stars, measure_uneven_light
-from payloads.combine.inputs import ValidityConfig, check_detector, record_calibration, refuse_input
+from payloads.combine.inputs import UselessInputError, ValidityConfig, check_detector, record_calibration, refuse_input
 from payloads.combine.kernels import combine_clipped, prepare_input
+from payloads.combine.odd_inputs import InputSignature, find_odd_inputs, measure_series_scatter
 from payloads.combine.pairs import measure_pair_gains, measure_pair_scatter
 from payloads.combine.stack import ImageStack
 from payloads.isr.assemble import bin_image
@@ -35,7 +37,6 @@ from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.exposure.calib_conditions import CalibConditions
-from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.masters import BIAS_ALREADY_SUBTRACTED
 from rapid.errors import PayloadError
 
@@ -54,13 +55,18 @@ class _InputStatistics:
     """Statistics collected from the inputs."""
 
     exposures: list[int] = field(default_factory=list)
-    temperatures_c: list[float] = field(default_factory=list)
+    temperatures_c: list[float | None] = field(default_factory=list)
     levels: list[float] = field(default_factory=list)
     scales: list[float] = field(default_factory=list)
     noise: list[NDArray[np.float64]] = field(default_factory=list)
-    amp_levels: list[NDArray[np.float64]] = field(default_factory=list)
+    signatures: list[InputSignature] = field(default_factory=list)
     always_bad: NDArray[np.bool_] | None = None
     """Pixels that are masked as BAD in every input so far."""
+
+    def remove(self, index: int) -> None:
+        """Leave an input out."""
+        for values in (self.exposures, self.temperatures_c, self.levels, self.scales, self.noise, self.signatures):
+            del values[index]
 
 
 class _BuildBase:
@@ -112,7 +118,8 @@ class _BuildBase:
         RawError
             Raised if an input cannot be read.
         """
-        if len(frame.inputs) < (1 if frame.info.is_master else self.config.min_inputs):
+        min_inputs = 1 if frame.info.is_master else self.config.min_inputs
+        if len(frame.inputs) < min_inputs:
             raise PayloadError(
                 f"{pluralize(len(frame.inputs), 'exposure')} to build a {self.kind} from; {self.config.min_inputs} are needed",
                 n_inputs=len(frame.inputs),
@@ -131,13 +138,28 @@ class _BuildBase:
                     height, width = exposure.detector.height, exposure.detector.width
                     stack = cleanup.enter_context(ImageStack((height, width)))
                     layout = make_amp_layout(exposure.detector.amps, height=height, width=width)
-                self._add_input(stack, exposure, layout, inputs)
+                try:
+                    self._add_input(stack, exposure, layout, inputs)
+                except UselessInputError as error:
+                    frame.skipped_inputs[exposure.info.exposure_id] = error.reason
+                    if len(frame.inputs) - len(frame.skipped_inputs) < min_inputs:
+                        raise
             if stack is None or layout is None:
                 raise PayloadError(f"no exposures to build a {self.kind} from")
+            self._remove_odd_inputs(frame, stack, inputs)
             self._combine(frame, stack, layout, inputs, exposure)
-        if frame.image is not None and not has_rubin_headers(frame.camera):
+        if frame.image is not None:
             self._record_conditions(frame, inputs)
             self._measure_contamination(frame, frame.image)
+
+    def _remove_odd_inputs(self, frame: Frame, stack: ImageStack, inputs: _InputStatistics) -> None:
+        odd_inputs = find_odd_inputs(self.kind, inputs.signatures)
+        if stack.n_images - len(odd_inputs) < self.config.min_inputs:
+            return
+        for index, reason in sorted(odd_inputs.items(), reverse=True):
+            frame.skipped_inputs[inputs.exposures[index]] = reason
+            stack.remove(index)
+            inputs.remove(index)
 
     def _record_conditions(self, frame: Frame, inputs: _InputStatistics) -> None:
         """Record how the inputs were taken, so that the calib is chosen only for exposures that it fits."""
@@ -145,10 +167,14 @@ class _BuildBase:
             frame.applied
         )
         includes_bias = self.kind == "dark" and not is_offset_removed
-        temperature_c = float(np.median(inputs.temperatures_c)) if inputs.temperatures_c else None
-        frame.calib_conditions = CalibConditions.of(frame.info).model_copy(
-            update={"includes_bias": includes_bias, "temperature_c": temperature_c}
-        )
+        temperatures_c = [temperature for temperature in inputs.temperatures_c if temperature is not None]
+        changes = {
+            "includes_bias": includes_bias,
+            "temperature_c": float(np.median(temperatures_c)) if temperatures_c else None,
+        }
+        if self.kind == "dark" and frame.camera.has_calibration_groups and not includes_bias:
+            changes |= {"mixes_times": True, "dark_time_s": max(inputs.scales)}
+        frame.calib_conditions = CalibConditions.of(frame.info).model_copy(update=changes)
         if includes_bias:
             frame.metrics["includes_bias"] = 1
         if frame.info.is_master:
@@ -176,7 +202,7 @@ class _BuildBase:
             sample = image[::16][(mask[::16] & INVALID_PIXEL_PLANES) == 0]
         statistics = clipped_statistics(sample)
         if statistics is None:
-            raise refuse_input(exposure.info, "has no useful pixel")
+            raise UselessInputError(exposure.info, "has no useful pixel")
         scale = self._compute_scale(exposure, statistics[1])
         amps = [exposure.amps[name] for name in layout.names]
         # Use the measured noise, or that of the camera's definition if the overscan gave none.
@@ -190,15 +216,14 @@ class _BuildBase:
         levels = np.array([as_finite_float(amp["image_mean_electron"]) or 0.0 for amp in amps])
         levels = np.full_like(levels, statistics[1]) if is_colour else levels
         inputs.exposures.append(exposure.info.exposure_id)
-        if exposure.info.sensor_temperature_c is not None:
-            inputs.temperatures_c.append(exposure.info.sensor_temperature_c)
+        inputs.temperatures_c.append(exposure.info.sensor_temperature_c)
         inputs.levels.append(statistics[1])
         inputs.scales.append(scale)
         inputs.noise.append(np.sqrt(noise**2 + np.maximum(levels, 0.0)) / scale)
-        inputs.amp_levels.append(levels)
         if inputs.always_bad is None:
             inputs.always_bad = np.ones(image.shape, dtype=np.bool_)
         prepare_input(image, mask, np.float32(scale), inputs.always_bad.view(np.uint8))
+        inputs.signatures.append(InputSignature.of(image, expected_noise=float(np.median(inputs.noise[-1]))))
         stack.append(image)
 
     def _combine(
@@ -265,6 +290,7 @@ class _BuildBase:
                 f"input_scatter_{unit}": float(np.median(valid_scatters)) if valid_scatters else None,
                 "input_level_mean_electron": float(np.mean(inputs.levels)),
                 "input_level_scatter_electron": float(np.std(inputs.levels)),
+                SERIES_SCATTER_METRIC: measure_series_scatter(self.kind, inputs.signatures),
                 "n_pixels_without_input": int(np.count_nonzero(is_unexpectedly_missing)),
                 "n_clipped_fraction": _clipped_fraction(
                     counts[::16], stack.n_images, _add_faulty_amps(known_bad, frame)
@@ -336,7 +362,7 @@ class BuildDark(_BuildBase):
     def _add_extra_metrics(self, frame: Frame, stack: ImageStack, layout: AmpLayout, inputs: _InputStatistics) -> None:  # noqa: ARG002 - as the base class
         """Record the lengths of the inputs, on which the noise that remains in a dark depends."""
         times_s = np.array(inputs.scales)
-        scales = self._compute_scale(frame, 0.0) / times_s
+        scales = times_s[-1] / times_s  # The newest input is the one with which the master is verified.
         for name in frame.amps.keys() - frame.excluded_amps.keys():
             frame.amps[name] |= {
                 "input_harmonic_time_s": float(1.0 / np.mean(1.0 / times_s)),
@@ -411,7 +437,7 @@ class BuildFlat(_BuildBase):
 
     def _compute_scale(self, frame: Frame, level: float) -> float:
         if level <= 0:
-            raise refuse_input(frame.info, f"has no light (level {level:.1f} electron)")
+            raise UselessInputError(frame.info, f"has no light (level {level:.1f} electron)")
         return level
 
     def _normalise(self, frame: Frame, mean: NDArray[np.float32], variance: NDArray[np.float32]) -> float:

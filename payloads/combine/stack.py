@@ -50,11 +50,17 @@ class ImageStack:
 
     def __init__(self, shape: tuple[int, int]) -> None:
         self.shape = shape
-        self.n_images = 0
+        self._positions: list[int] = []
+        self._n_written = 0
         try:
             self._file = _spare_files.pop()
         except IndexError:
             self._file = tempfile.TemporaryFile(prefix="rapid-combine-")  # noqa: SIM115 - closed by `close`
+
+    @property
+    def n_images(self) -> int:
+        """The number of images."""
+        return len(self._positions)
 
     def __enter__(self) -> "ImageStack":
         return self
@@ -75,9 +81,14 @@ class ImageStack:
         """Add an image; it is copied."""
         if image.shape != self.shape:
             raise ValueError(f"image of shape {image.shape} in a stack of {self.shape}")
-        self._file.seek(4 * image.size * self.n_images)
+        self._file.seek(4 * image.size * self._n_written)
         self._file.write(np.ascontiguousarray(image, dtype=np.float32).data)
-        self.n_images += 1
+        self._positions.append(self._n_written)
+        self._n_written += 1
+
+    def remove(self, index: int) -> None:
+        """Leave an image out."""
+        del self._positions[index]
 
     def read_rows(self, first: int, last: int, out: NDArray[np.float32] | None = None) -> NDArray[np.float32]:
         """Return rows ``first`` up to ``last`` of every image, shape (n_images, last - first, width)."""
@@ -85,7 +96,7 @@ class ImageStack:
         if out is None or out.shape != (self.n_images, last - first, width):
             out = np.empty((self.n_images, last - first, width), dtype=np.float32)
         for index in range(self.n_images):
-            self._file.seek(4 * width * (index * height + first))
+            self._file.seek(4 * width * (self._positions[index] * height + first))
             buffer = memoryview(out[index]).cast("B")
             if self._file.readinto(buffer) != len(buffer):  # type: ignore[attr-defined] # every binary file has it
                 raise OSError("the temporary file of a combination is too short")
@@ -97,7 +108,7 @@ class ImageStack:
         pair = np.empty((2, -(-height // row_step), width), dtype=np.float32)
         for index in range(2):
             for row in range(pair.shape[1]):
-                self._file.seek(4 * width * ((first + index) * height + row * row_step))
+                self._file.seek(4 * width * (self._positions[first + index] * height + row * row_step))
                 buffer = memoryview(pair[index, row]).cast("B")
                 self._file.readinto(buffer)  # type: ignore[attr-defined] # every binary file has it
         return pair

@@ -1,24 +1,29 @@
-"""Check on a sample of an image's rows that its calibs improve it.
+"""Check on a sample of an image's pixels that its calibs improve it.
 
 Headers do not tell everything: light may have leaked into the darks, the camera may have been turned since the flats, or
 a setting may be missing. The sample is corrected with one calib after the other, and compared before and after each.
 """
 
+import math
+from collections.abc import Iterator
 from dataclasses import dataclass
-from typing import Any
+from functools import cached_property
 
 import numpy as np
-from numpy.typing import NDArray
 
-from payloads.gaussian import MAD_TO_SIGMA
-from payloads.isr.inputs import IsrInputs, IsrPlanes
+from payloads import quantiles
+from payloads.isr.pixel_sample import (
+    ROWS_PER_CELL,
+    SHARPENED_VARIANCE,
+    Sample,
+    SampledCalibs,
+    SampleGrid,
+    measure_mean_square,
+    measure_scatter,
+)
 
-N_CELLS = 32
-"""Number of cells along each axis of the image, in which the sky level is measured."""
-ROWS_PER_CELL = 4
-MAX_COLUMNS_PER_CELL = 20
-MIN_CELLS = 8
-"""Minimum number of cells along each axis. Smaller images are not checked."""
+MAX_CELLS = 16
+"""Number of cells along each axis of the image, in which the sky level is measured. Every exposure pays for them."""
 
 OFFSET_DRIFT_E = 3.0
 """Negative sky level that the usual drift of a camera's offset explains [electron]."""
@@ -44,17 +49,15 @@ CURVED_STRUCTURE = _StructureLimit(factor=1.5, noise_fraction=0.5, sky_fraction=
 TILTED_STRUCTURE = _StructureLimit(factor=3.0, noise_fraction=1.0, sky_fraction=0.03)
 """The limit is wider if the tilt counts, because the gradient of the real sky may happen to cancel that of a good calib."""
 
-MAX_NOISE_FACTOR = 2.0
-"""Factor by which a dark may raise the noise of a pixel, in return for the patterns that it removes."""
+MAX_ERROR_RATIO = 1.04
+"""Factor by which a calib may raise the error of a pixel. The sample misses most hot columns, which it would remove."""
 
 HOT_PIXEL_SIGMA = 5.0
-MIN_HOT_PIXELS = 20
+MIN_HOT_PIXELS = 10
 MAX_HOT_FRACTION_OF_COLUMN = 0.1
 """A column with more hot pixels is a defect of the readout, whose level says nothing about the dark current."""
 MIN_HOT_PIXEL_RATIO = 0.5
 """Minimum strength of a dark's hot pixels in the image. Below it, subtracting them leaves holes deeper than they were high."""
-
-Sample = NDArray[np.float32]
 
 
 @dataclass(frozen=True)
@@ -67,68 +70,37 @@ class CalibProblem:
         A clause that completes "it ...".
     is_refused
         Whether the image is better without the calib.
+    is_fault
+        Whether the calib is wrong. Otherwise it is sound, but too noisy for this image.
     """
 
     kind: str
     effect: str
     is_refused: bool
+    is_fault: bool = True
 
 
-@dataclass(frozen=True)
-class RowSample:
-    """The counts in some rows of a raw, at their positions in the trimmed image [ADU]."""
-
-    rows: NDArray[np.intp]
-    counts: Sample
-
-    @classmethod
-    def take(cls, counts: NDArray[Any], inputs: IsrInputs, *, is_in_readout_order: bool) -> "RowSample":
-        """Copy the rows from an image. Only even rows are used, so that a colour sensor has the same colours in all."""
-        layout = inputs.layout
-        n_rows = min(N_CELLS, layout.height // (2 * ROWS_PER_CELL)) * ROWS_PER_CELL
-        rows = 2 * np.linspace(0, layout.height // 2 - 1, n_rows).astype(np.intp)
-        sample = counts[rows].astype(np.float32)
-        for x0, y0, flip_x, _ in layout.placements if is_in_readout_order else ():
-            if flip_x:
-                region = (rows >= y0) & (rows < y0 + layout.data.height), slice(x0, x0 + layout.data.width)
-                sample[region] = sample[region][:, ::-1]
-        return cls(rows, sample)
-
-    def to_electrons(self, inputs: IsrInputs, planes: IsrPlanes) -> Sample:
-        """Return the sample without its overscan levels [electron]. Saturated pixels and gaps are NaN."""
-        box, signal = inputs.layout.data, np.full_like(self.counts, np.nan)
-        for amp, (x0, y0, flip_x, flip_y) in enumerate(inputs.layout.placements):
-            is_in_amp = (self.rows >= y0) & (self.rows < y0 + box.height)
-            amp_rows = y0 + box.height - 1 - self.rows[is_in_amp] if flip_y else self.rows[is_in_amp] - y0
-            counts = self.counts[is_in_amp, x0 : x0 + box.width]
-            adu = counts - planes.serial_levels[amp, box.y0 + amp_rows, None]
-            adu[(adu >= inputs.suspect[amp]) | (counts >= inputs.adc_max)] = np.nan
-            parallel_levels = planes.parallel_levels[amp, :: -1 if flip_x else 1]
-            signal[is_in_amp, x0 : x0 + box.width] = adu * inputs.gain[amp] - parallel_levels
-        return signal
-
-
-class _Grid:
+class _Cells:
     """The cells of a sample. Those that are saturated or were not read out are left out: no calib is to blame for them."""
 
-    def __init__(self, signal: Sample) -> None:
-        self._shape = len(signal) // ROWS_PER_CELL, min(N_CELLS, signal.shape[1] // ROWS_PER_CELL)
-        n_columns = self._shape[1] * min(MAX_COLUMNS_PER_CELL, signal.shape[1] // self._shape[1])
-        self._columns = np.linspace(0, signal.shape[1] - 1, n_columns).astype(np.intp)
-        pixels = self._split(signal)
-        self._is_used = (np.isfinite(pixels).mean(axis=1) > 0.5) & (pixels.max(axis=1) != pixels.min(axis=1))
+    def __init__(self, grid: SampleGrid, signal: Sample) -> None:
+        self.grid = grid
+        first_rows = signal[::ROWS_PER_CELL].reshape(len(signal) // ROWS_PER_CELL, -1, grid.cell_width)
+        is_constant = (first_rows == first_rows[..., :1]).all(axis=2)
+        levels = grid.measure_levels(signal)
+        self._is_used = np.isfinite(levels) & ~is_constant
+        self.signal_levels = levels[self._is_used]
         self.is_usable = self._is_used.mean() > 0.5
-        y, x = np.indices(self._shape).reshape(2, -1)[:, self._is_used]
-        self._plane = np.column_stack([np.ones(len(x)), x, y])
 
-    def _split(self, sample: Sample) -> Sample:
-        cells = sample[:, self._columns].reshape(self._shape[0], ROWS_PER_CELL, self._shape[1], -1)
-        return cells.transpose(0, 2, 1, 3).reshape(self._shape[0] * self._shape[1], -1)
+    @cached_property
+    def _planes(self) -> Sample:
+        """An orthonormal basis of the planes through the cells."""
+        y, x = np.nonzero(self._is_used)
+        return np.linalg.qr(np.column_stack([np.ones(len(x)), x, y]))[0].astype(np.float32)
 
     def measure_levels(self, sample: Sample) -> Sample:
-        """Return the median of each cell. NaN counts as bright."""
-        pixels = np.sort(self._split(sample)[self._is_used], axis=1)
-        return np.asarray(np.nan_to_num(pixels[:, (pixels.shape[1] - 1) // 2]))
+        """Return the median of each cell."""
+        return np.asarray(self.grid.measure_levels(sample)[self._is_used])
 
     def measure_scatter(self, levels: Sample, *, with_tilt: bool) -> float:
         """Return the scatter of the cells' levels.
@@ -137,57 +109,95 @@ class _Grid:
         deviation about the best plane, which includes small features such as the shadows of dust.
         """
         if with_tilt:
-            low, high = np.percentile(levels, (16, 84))
-            return float(high - low) / 2
-        return float(np.std(levels - self._plane @ np.linalg.lstsq(self._plane, levels, rcond=None)[0]))
+            low, high = quantiles.percentiles(levels, 16, 84)
+            return (high - low) / 2
+        return float(np.std(levels - self._planes @ (levels @ self._planes)))
 
 
-def find_calib_problem(
-    sample: RowSample, inputs: IsrInputs, planes: IsrPlanes, *, dark_includes_bias: bool
-) -> CalibProblem | None:
-    """Return the first calib that must be refused, or else one that leaves the sky slightly negative, or None."""
-    if min(len(sample.rows), sample.counts.shape[1]) < MIN_CELLS * ROWS_PER_CELL:
-        return None
-    signal = sample.to_electrons(inputs, planes)
-    grid = _Grid(signal)
-    if not grid.is_usable:
-        return None
-    rows = sample.rows if inputs.calib_rows is None else inputs.calib_rows[sample.rows]
-    bias, dark, flat = (None if plane is None else plane[rows] for plane in (inputs.bias, inputs.dark, inputs.flat))
-    dark = None if dark is None else dark * np.float32(inputs.dark_scale)
-    if dark is not None and bias is not None and dark_includes_bias:
-        dark += bias
-        bias = None
-    flat = None if flat is None else np.where(flat > 0, flat, np.float32(1))
-    noise = max(_measure_scatter(_sharpen(signal)) / np.sqrt(1.5), float(inputs.gain.max()) / 2)
-    levels, warning = grid.measure_levels(signal), None
-    for kind, calib in (("bias", bias), ("dark", dark)):
+@dataclass(frozen=True)
+class _Stage:
+    """The sample after some of its calibs: the levels of its cells, its sharpened pixels, and their variance."""
+
+    levels: Sample
+    sharpened: Sample
+    variance: float
+
+    @classmethod
+    def of(cls, levels: Sample, sharpened: Sample, noise: float) -> "_Stage":
+        return cls(levels, sharpened, measure_mean_square(sharpened, noise=noise) / SHARPENED_VARIANCE)
+
+
+def find_calib_problems(
+    grid: SampleGrid, counts: Sample, calibs: SampledCalibs, *, dark_includes_bias: bool
+) -> Iterator[CalibProblem]:
+    """Yield the harm that each calib does to the result of `read_counts`, in the order in which they are applied."""
+    signal, flat = counts * calibs.gain, calibs.flat
+    if flat is not None:
+        signal[np.isnan(flat)] = np.nan
+    cells = _Cells(grid, signal)
+    if not cells.is_usable:
+        return
+
+    sharpened = grid.sharpen(signal)
+    noise = measure_scatter(sharpened[::ROWS_PER_CELL]) / math.sqrt(SHARPENED_VARIANCE)
+    noise = max(noise, float(np.nanmax(calibs.gain)) / 2)
+    response = np.ones_like(cells.signal_levels) if flat is None else cells.measure_levels(flat)
+    stages = [_Stage.of(cells.signal_levels, sharpened, noise)]
+
+    offsets = {"dark": calibs.offset} if dark_includes_bias else {"bias": calibs.bias, "dark": calibs.dark}
+    for kind, calib in offsets.items():
         if calib is None:
             continue
+        signal = signal - calib
+        before, after = stages[-1], _Stage.of(cells.measure_levels(signal), grid.sharpen(signal), noise)
         removes_offset = kind == "bias" or dark_includes_bias
-        corrected = signal - calib
-        new_levels = grid.measure_levels(corrected)
-        problem = _check_sign(kind, levels, new_levels, noise, MAX_DEFICIT_SIGMA["bias" if removes_offset else kind])
-        if problem is not None and problem.is_refused:
-            return problem
-        warning = warning or problem
-        # Vignetting would hide what a dark adds.
-        response = 1.0 if flat is None or removes_offset else grid.measure_levels(flat)
-        effect = _describe_structure(grid, levels / response, new_levels / response, noise)
-        if effect := effect or (_describe_pixel_pattern(signal, calib) if kind == "dark" else None):
-            return CalibProblem(kind, effect, is_refused=True)
-        signal, levels = corrected, new_levels
+        max_deficit_sigma = MAX_DEFICIT_SIGMA["bias" if removes_offset else kind]
+        if problem := _check_sign(kind, before.levels, after.levels, noise, max_deficit_sigma):
+            yield problem
+
+        divisor = 1.0 if removes_offset else response  # Vignetting would hide what a dark adds.
+        if effect := _describe_structure(cells, before.levels / divisor, after.levels / divisor, noise):
+            yield CalibProblem(kind, effect, is_refused=True)
+        if kind == "dark" and (effect := _describe_hot_pixels(before.sharpened, after.sharpened, noise)):
+            yield CalibProblem(kind, effect, is_refused=True)
+        # A dark contains the noise of the bias with the opposite sign, so the two are judged together.
+        if kind == "dark" or calibs.dark is None:
+            yield from _check_noise(kind, stages, after, noise)
+        stages.append(after)
+
     if flat is not None:
+        before, flattened = stages[-1], signal / flat
+        after = _Stage.of(cells.measure_levels(flattened), grid.sharpen(flattened) * flat, noise)
         # The flat is scaled to the sample, whose colours and vignetting need not average to 1.
-        response = grid.measure_levels(flat)
-        if effect := _describe_structure(grid, levels, grid.measure_levels(signal / flat) * response.mean(), noise):
-            return CalibProblem("flat", effect, is_refused=True)
-    return warning
+        if effect := _describe_structure(cells, before.levels, after.levels * response.mean(), noise):
+            yield CalibProblem("flat", effect, is_refused=True)
+        yield from _check_noise("flat", [before], after, noise)
+
+
+def is_less_noisy(grid: SampleGrid, image: Sample, other: Sample) -> bool:
+    """Return whether one calibration of an image has a clearly smaller error, even if the other has the right levels."""
+    noise = measure_scatter(grid.sharpen(image)[::ROWS_PER_CELL]) / math.sqrt(SHARPENED_VARIANCE)
+    first, second = (_Stage.of(grid.measure_levels(each), grid.sharpen(each), noise) for each in (image, other))
+    return noise > 0 and _measure_error_ratio([first], second, noise) > MAX_ERROR_RATIO
+
+
+def _measure_error_ratio(others: list[_Stage], stage: _Stage, noise: float) -> float:
+    """Return a stage's error over the least of some others, to which any difference of the levels is charged."""
+    best = min(other.variance + measure_mean_square(other.levels - stage.levels) for other in others)
+    return math.sqrt(1.0 + max(stage.variance - best, 0.0) / noise**2)
+
+
+def _check_noise(kind: str, earlier: list[_Stage], after: _Stage, noise: float) -> Iterator[CalibProblem]:
+    """Yield a problem if an earlier stage has a smaller error, although it keeps the levels that the calib removes."""
+    ratio = _measure_error_ratio(earlier, after, noise)
+    if ratio > MAX_ERROR_RATIO:
+        effect = f"adds more noise than it removes (the error of a pixel rises by {100 * (ratio - 1):.0f} %)"
+        yield CalibProblem(kind, effect, is_refused=True, is_fault=False)
 
 
 def _check_sign(kind: str, before: Sample, after: Sample, noise: float, max_sigma: float) -> CalibProblem | None:
     """Return the problem if a calib makes the whole sky negative, or its darkest tenth."""
-    (low_before, median_before), (low, median) = (np.percentile(levels, (10, 50)) for levels in (before, after))
+    (low_before, median_before), (low, median) = (quantiles.percentiles(levels, 10, 50) for levels in (before, after))
     is_negative = median < min(median_before, 0.0) - OFFSET_DRIFT_E
     is_partly_negative = low < min(low_before, 0.0) - max(OFFSET_DRIFT_E, noise)
     if not (is_negative or is_partly_negative):
@@ -198,27 +208,24 @@ def _check_sign(kind: str, before: Sample, after: Sample, noise: float, max_sigm
     return CalibProblem(kind, effect, is_refused=bool(low < -max(max_sigma * noise, MAX_OFFSET_DRIFT_E)))
 
 
-def _describe_structure(grid: _Grid, before: Sample, after: Sample, noise: float) -> str | None:
+def _describe_structure(cells: _Cells, before: Sample, after: Sample, noise: float) -> str | None:
     """Return a clause if a calib makes the sky less even."""
-    sky = abs(float(np.median(after)))
+    sky = abs(quantiles.median(after))
     for limit, with_tilt in ((TILTED_STRUCTURE, True), (CURVED_STRUCTURE, False)):
-        old, new = (grid.measure_scatter(levels, with_tilt=with_tilt) for levels in (before, after))
         min_added = max(limit.noise_fraction * noise, limit.sky_fraction * sky)
+        if np.ptp(after) <= min_added:
+            continue
+        old, new = (cells.measure_scatter(levels, with_tilt=with_tilt) for levels in (before, after))
         if new > limit.factor * old and new**2 - old**2 > min_added**2:
             return f"adds structure to the sky (its unevenness rises from {old:.1f} to {new:.1f} e⁻)"
     return None
 
 
-def _describe_pixel_pattern(signal: Sample, dark: Sample) -> str | None:
-    """Return a clause if a dark adds much noise, or if the image lacks its hot pixels.
-
-    Such a dark is too short, too warm, or belongs to other pixels.
-    """
-    in_image, in_dark = _sharpen(signal), _sharpen(dark)
-    image_scatter, new_scatter = _measure_scatter(in_image), _measure_scatter(in_image - in_dark)
-    if new_scatter > MAX_NOISE_FACTOR * image_scatter > 0:
-        return f"raises the noise by a factor of {new_scatter / image_scatter:.1f}"
-    is_hot = (in_dark > HOT_PIXEL_SIGMA * max(image_scatter, _measure_scatter(in_dark))) & np.isfinite(in_image)
+def _describe_hot_pixels(in_image: Sample, after: Sample, noise: float) -> str | None:
+    """Return a clause if the image lacks the hot pixels of a dark, which is then too warm or belongs to other pixels."""
+    in_dark = in_image - after
+    scatter = max(math.sqrt(SHARPENED_VARIANCE) * noise, measure_scatter(in_dark[::ROWS_PER_CELL]))
+    is_hot = in_dark > HOT_PIXEL_SIGMA * scatter
     is_hot[:, is_hot.mean(axis=0) > MAX_HOT_FRACTION_OF_COLUMN] = False
     if np.count_nonzero(is_hot) < MIN_HOT_PIXELS:
         return None
@@ -226,15 +233,3 @@ def _describe_pixel_pattern(signal: Sample, dark: Sample) -> str | None:
     if ratio >= MIN_HOT_PIXEL_RATIO:
         return None
     return f"adds dark spots (the exposure has its hot pixels at {100 * max(ratio, 0.0):.0f} % of their strength)"
-
-
-def _sharpen(sample: Sample) -> Sample:
-    """Return each pixel minus the mean of its two neighbours in the row that have the same colour."""
-    return sample[:, 2:-2] - np.float32(0.5) * (sample[:, :-4] + sample[:, 4:])
-
-
-def _measure_scatter(differences: Sample) -> float:
-    """Return the robust standard deviation of values about zero."""
-    values = np.abs(differences[::ROWS_PER_CELL])
-    values = values[np.isfinite(values)]
-    return MAD_TO_SIGMA * float(np.median(values)) if values.size else 0.0

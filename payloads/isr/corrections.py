@@ -5,10 +5,11 @@ from dataclasses import replace
 from typing import Any
 
 import numpy as np
-from numpy.typing import ArrayLike, NDArray
+from numpy.typing import NDArray
 
 from payloads.calib_pixels import as_pixels
 from payloads.isr.config import IsrConfig
+from payloads.isr.gains import find_gain_change, find_gains_for_flat, find_measured_gains, read_per_amp
 from payloads.isr.inputs import AmpLayout, IsrInputs, crosstalk_matrix, make_amp_layout
 from payloads.isr.linearity import make_linearity_splines
 from payloads.plugin import EXCLUDED, CalibPlane, Frame
@@ -25,11 +26,6 @@ a focal plane needs.
 MAX_CACHED_PLANES = 4
 """Number of cached mask planes, 16 MB each. A worker usually processes the same detector, but the excluded amplifiers
 may change.
-"""
-
-MAX_DARK_NOISE_RATIO = 5.0
-"""Maximum ratio of the noise that a scaled dark adds to the noise of an unlit pixel. A master of four darks with a tenth
-of the image's exposure time reaches this ratio.
 """
 
 BIAS_SCATTER_KEY = "input_scatter_electron"
@@ -58,23 +54,20 @@ class IsrInputsBuilder:
         PayloadError
             Raised if a calib has another size than the detector.
         """
-        inputs = replace(
-            self._inputs_from_calibs(frame, segments.amps, excluded), adc_max=self._adc_max(frame, segments)
-        )
+        inputs = replace(self.make_calib_inputs(frame, segments.amps, excluded), adc_max=self._adc_max(frame, segments))
         return _with_gain_setting(inputs, frame) if self.config.gain else inputs
 
     def make_master_inputs(self, frame: Frame, amps: tuple[Amp, ...]) -> IsrInputs:
         """Return the corrections for a master of another program. Its scale is arbitrary, so no pixel is saturated."""
         unlimited = np.full(len(amps), np.inf, dtype=np.float32)
-        inputs = self._inputs_from_calibs(frame, amps, ())
+        inputs = self.make_calib_inputs(frame, amps, ())
         return replace(inputs, saturation=unlimited, suspect=unlimited, adc_max=INT32_MAX)
 
     def _adc_max(self, frame: Frame, segments: UndecodedSegments) -> int:
         """Return the maximum count: the configured or the camera's value, limited by the file's format."""
         is_configured = "adc_max" in self.config.model_fields_set
         camera_max = None if is_configured else frame.camera.adc_max
-        # The configured default is the maximum of Rubin's converters, and does not apply to other cameras.
-        default_max = self.config.adc_max if is_configured or frame.camera.headers.preset == "rubin" else INT32_MAX
+        default_max = self.config.adc_max if is_configured else INT32_MAX
         maximum = int(min(camera_max or default_max, segments.max_representable_adu))
         return maximum if is_configured or camera_max or maximum != UINT16_MAX else MAX_SHIFTED_COUNT
 
@@ -123,19 +116,22 @@ class IsrInputsBuilder:
         limit = MAX_CACHED_PLANES if kind in {"defects", "flipped"} else MAX_CACHED_VALUES
         return self._caches.setdefault(kind, LruCache(limit)).fetch(key, compute)
 
-    def _inputs_from_calibs(self, frame: Frame, amps: tuple[Amp, ...], excluded_amps: Collection[str]) -> IsrInputs:
+    def make_calib_inputs(self, frame: Frame, amps: tuple[Amp, ...], excluded_amps: Collection[str]) -> IsrInputs:
+        """Return the corrections that do not depend on the file, and record them and their calibs in the frame."""
         config = self.config
         layout = make_amp_layout(amps, height=frame.detector.height, width=frame.detector.width)
         names = layout.names
         ptc = self._use_calib(frame, "ptc", enabled=True)
-        gain = _read_per_amp(ptc, "gain", names, [amp.gain for amp in amps])
+        flat = self._use_image_calib(frame, "flat", enabled=config.flat)
+        measured_gain = find_measured_gains(amps, ptc)
+        gain = find_gains_for_flat(amps, flat, measured_gain) if flat else measured_gain
         bias = self._use_image_calib(frame, "bias", enabled=config.bias and config.gain)
         nominal_noise = [amp.read_noise for amp in amps]
-        bias_noise = _read_per_amp(bias, BIAS_SCATTER_KEY, names, nominal_noise)
+        bias_noise = read_per_amp(bias, BIAS_SCATTER_KEY, names, nominal_noise)
         prefers_bias = [amp.is_guess or not amp.has_overscan for amp in amps]
-        read_noise = _read_per_amp(ptc, "read_noise", names, np.where(prefers_bias, bias_noise, nominal_noise))
+        read_noise = read_per_amp(ptc, "read_noise", names, np.where(prefers_bias, bias_noise, nominal_noise))
         saturation = np.array([amp.saturation for amp in amps])
-        ptc_turnoff_adu = _read_per_amp(ptc, "turnoff_electron", names, np.inf) / gain
+        ptc_turnoff_adu = read_per_amp(ptc, "turnoff_electron", names, np.inf) / measured_gain
         suspect_level = np.where(
             np.isfinite(ptc_turnoff_adu), np.minimum(ptc_turnoff_adu, saturation), config.suspect_fraction * saturation
         )
@@ -151,9 +147,6 @@ class IsrInputsBuilder:
         if dark_time_s is None:
             dark_time_s = frame.info.exposure_time_s
         dark = self._use_image_calib(frame, "dark", enabled=config.dark and config.gain and dark_time_s is not None)
-        if dark is not None and self._is_dark_too_short(frame, dark, layout, read_noise):
-            del frame.calib_ids["dark"]
-            dark = None
         bias_scale = 1.0
         if dark is not None and dark.conditions and dark.conditions.includes_bias and dark.conditions.dark_time_s:
             if bias is None:
@@ -161,7 +154,6 @@ class IsrInputsBuilder:
             else:
                 bias_scale -= (dark_time_s or 0.0) / dark.conditions.dark_time_s  # the rest comes with the dark
         defects = self._use_image_calib(frame, "defects", enabled=config.defects)
-        flat = self._use_image_calib(frame, "flat", enabled=config.flat)
         steps = {
             "serial_overscan": use_serial_overscan,
             "saturation": True,
@@ -203,31 +195,14 @@ class IsrInputsBuilder:
             crosstalk=crosstalk_matrix(crosstalk.table, names) if crosstalk else None,
             quadratic_crosstalk=crosstalk_matrix(quadratic.table, names) if quadratic else None,
             linearity=linearity_splines,
-            bias=bias.pixels.multiply(bias_scale) if bias else None,
-            dark=dark.pixels if dark else None,
+            bias=bias.pixels.multiply(bias_scale * find_gain_change(amps, bias, gain)) if bias else None,
+            dark=dark.pixels.multiply(find_gain_change(amps, dark, gain)) if dark else None,
             dark_scale=dark_time_s or 0.0,
             flat=flat.pixels if flat else None,
             defects=bad_pixels,
             defect_bits=defects.missing_bits if defects is not None and bad_pixels is defects.pixels.stored else None,
             interpolate=config.interpolate,
         )
-
-    def _is_dark_too_short(
-        self, frame: Frame, dark: CalibPlane, layout: AmpLayout, read_noise: NDArray[np.float64]
-    ) -> bool:
-        """Return whether a dark is so much shorter than a sky image that its scaled noise would dominate the image.
-
-        This happens if the only darks are the short ones taken to calibrate flats. A dark whose conditions are recorded
-        is not chosen for such an image in the first place.
-        """
-        if frame.camera.headers.preset == "rubin" or dark.conditions or not frame.info.image_type.is_sky:
-            return False
-        time_s = frame.info.dark_time_s or frame.info.exposure_time_s or 0.0
-        dark_current = self._cached(
-            "dark current", dark.calib_id, lambda: max(float(np.nanmedian(dark.pixels[::16])), 0.0)
-        )
-        added_variance = np.median(self._calib_variance_per_amp("dark", dark, layout)) * time_s**2
-        return bool(added_variance > MAX_DARK_NOISE_RATIO**2 * (np.median(read_noise) ** 2 + dark_current * time_s))
 
     def _bad_pixels(
         self, detector_name: str, defects: CalibPlane | None, excluded_amps: Collection[str], layout: AmpLayout
@@ -302,11 +277,3 @@ def _with_gain_setting(inputs: IsrInputs, frame: Frame) -> IsrInputs:
         bias=None if inputs.bias is None else as_pixels(inputs.bias).multiply(float(ratio)),
         dark_scale=inputs.dark_scale * float(ratio),
     )
-
-
-def _read_per_amp(
-    calib: CalibPlane | None, key: str, names: tuple[str, ...], defaults: ArrayLike
-) -> NDArray[np.float64]:
-    """Return a calib's value for each amp if it is positive, otherwise the amp's default."""
-    values = np.array([calib.table.get(name, {}).get(key) if calib else None for name in names], dtype=np.float64)
-    return np.where(np.isfinite(values) & (values > 0), values, defaults)

@@ -516,6 +516,7 @@ def find_cosmic_rays(
     pixel_scale_arcsec: float,
     variance_per_unit: float = 1.0,
     config: CosmicRayConfig | None = None,
+    may_have_stars: bool = True,
 ) -> CosmicRays:
     """Set plane CR on cosmic rays.
 
@@ -531,6 +532,8 @@ def find_cosmic_rays(
         The pixel scale.
     variance_per_unit
         Variance that one unit of light adds: 1 in electron, 1 / gain in ADU.
+    may_have_stars
+        False for an unlit image, in which round hits are hits too.
 
     Returns
     -------
@@ -569,7 +572,8 @@ def find_cosmic_rays(
         )  # fmt: skip
         if n < 0:
             return CosmicRays(n_max, 0, has_too_many_hits=True)
-        if fwhm_px <= min_fwhm_px or not _hits_include_stars(image, variance, hits[:n], original_values[:n]):
+        is_final = fwhm_px <= min_fwhm_px or not may_have_stars
+        if is_final or not _hits_include_stars(image, variance, hits[:n], original_values[:n]):
             break
         y, x = hits[:n].T
         image[y, x] = original_values[:n]

@@ -138,6 +138,12 @@ def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
     planes
         Overwritten; C-contiguous.
     """
+    measure_overscans(readout, inputs, planes)
+    calibrate_readout(readout, inputs, planes)
+
+
+def measure_overscans(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
+    """Do the first part of `run_kernels`: fill in the overscan levels and their noise. The imaging pixels stay as they are."""
     layout = inputs.layout
     imaging_box = layout.data
     if inputs.serial_overscan and layout.serial_columns is not None:
@@ -155,6 +161,13 @@ def run_kernels(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
         planes.overscan_noise[...] = np.nan
     with_parallel = inputs.parallel_overscan and layout.parallel_rows is not None
     planes.parallel_levels[...] = _measure_parallel(readout, inputs, planes.serial_levels) if with_parallel else 0.0
+
+
+def calibrate_readout(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) -> None:
+    """Do the rest of `run_kernels`."""
+    layout = inputs.layout
+    imaging_box = layout.data
+    with_parallel = inputs.parallel_overscan and layout.parallel_rows is not None
     planes.flag_counts[...] = 0
     if not layout.covers_image:
         planes.mask[...] = NO_DATA

@@ -22,6 +22,7 @@ from payloads.isr.stability import correlate_levels, drop_shifts_from_drift, fin
 from payloads.kernel import kernel
 from payloads.plugin import Frame, PayloadConfig
 from payloads.quantiles import median
+from rapid.definitions.exposure.models import ImageType
 
 
 class OptionalSteps(PayloadConfig):
@@ -159,6 +160,7 @@ def apply_optional_steps(
             pixel_scale_arcsec=frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm,
             variance_per_unit=median(1.0 / inputs.electrons_per_unit),
             config=steps.cosmic_ray_search,
+            may_have_stars=frame.info.image_type not in {ImageType.BIAS, ImageType.DARK},
         )
         if planes.block_means is not None:
             planes.block_means.flag_pixels(rays.pixels_yx)

@@ -1,7 +1,7 @@
 """Payload ``isr``: calibrate one detector with the available calibs, and record the applied corrections.
 
 It never fails because of a missing calib, and does without one that makes a sky image worse
-(`payloads.isr.calib_check`). It uses calibs of the kinds bias, dark, flat, defects, crosstalk, linearity and
+(`payloads.isr.calib_review`). It uses calibs of the kinds bias, dark, flat, defects, crosstalk, linearity and
 ptc. If the configuration selects them, it also uses crosstalk_quadratic, serial_cti and brighter_fatter
 (`payloads.isr.optional`). Some calibs are tables:
 
@@ -14,21 +14,21 @@ ptc. If the configuration selects them, it also uses crosstalk_quadratic, serial
 import threading
 from collections.abc import Mapping
 from functools import partial
-from typing import ClassVar
+from typing import Any, ClassVar
 
 import numpy as np
+from numpy.typing import NDArray
 
 from payloads.array_pool import ArrayPool
 from payloads.calib_pixels import CalibPixels
 from payloads.isr.amp_metrics import measure_amps
 from payloads.isr.assemble import detector_variant_for_raw
-from payloads.isr.calib_check import CalibProblem, RowSample, find_calib_problem
-from payloads.isr.calib_refusal import find_conditions_to_check, handle_calib_problem
+from payloads.isr.calib_review import CalibReview
 from payloads.isr.colours import equalise_colour_levels, has_colour_filters
 from payloads.isr.config import IsrConfig
 from payloads.isr.corrections import IsrInputsBuilder
 from payloads.isr.cosmic_rays import find_cosmic_rays
-from payloads.isr.fused import PlanePool, calibrate_stack, run_kernels
+from payloads.isr.fused import PlanePool, calibrate_readout, calibrate_stack, measure_overscans
 from payloads.isr.inputs import (
     IsrInputs,
     IsrPlanes,
@@ -37,6 +37,7 @@ from payloads.isr.inputs import (
 from payloads.isr.masters import read_master
 from payloads.isr.optional import apply_optional_steps
 from payloads.isr.overscan_noise import measure_parallel_noise
+from payloads.isr.pixel_sample import read_counts
 from payloads.isr.readout import read_float_segments, read_segments
 from payloads.isr.statistics import measure_region
 from payloads.isr.steps import place_amps, run_steps
@@ -122,15 +123,9 @@ class Isr:
             return
         frame.detector = detector_variant_for_raw(structure, frame)
         segments = UndecodedSegments(structure, frame.detector)
-        earlier_steps, offered_calibs = list(frame.applied), frame.calibs
-        while True:
-            excluded = self._inputs_builder.find_excluded_amps(frame)
-            inputs, planes, problem = self._calibrate(frame, segments, excluded)
-            if problem is None or not handle_calib_problem(frame, problem):
-                break
-            frame.applied, frame.calib_ids = list(earlier_steps), {}
-            del planes  # so that its buffers are used again
-        self._finish(frame, inputs, planes, excluded)
+        offered_calibs = frame.calibs
+        inputs, planes = self._calibrate(frame, segments)
+        self._finish(frame, inputs, planes, self._inputs_builder.find_excluded_amps(frame))
         if frame.strips is not None:
             frame.calibrate_again = partial(self._run_with, offered_calibs)
             self._extrapolate_from_strips(frame, frame.strips, planes)
@@ -140,49 +135,59 @@ class Isr:
         frame.calibs, frame.calib_ids = calibs, {}
         self.run(frame)
 
-    def _calibrate(
-        self, frame: Frame, segments: UndecodedSegments, excluded: Mapping[str, str]
-    ) -> tuple[IsrInputs, IsrPlanes, CalibProblem | None]:
-        """Decode a raw and apply the frame's calibs. Return the corrections, their result, and any harm that they do."""
-        inputs = self._inputs_builder.make_inputs(frame, segments, excluded)
+    def _make_inputs(self, frame: Frame, *, segments: UndecodedSegments, earlier_steps: list[str]) -> IsrInputs:
+        """Return the corrections for the frame's present calibs and strips, and record them in it."""
+        frame.applied, frame.calib_ids = list(earlier_steps), {}
+        inputs = self._inputs_builder.make_inputs(frame, segments, self._inputs_builder.find_excluded_amps(frame))
+        if frame.strips is not None:
+            return restrict_inputs_to_strips(inputs, frame.strips)
+        for calib in (inputs.bias, inputs.dark, inputs.flat):
+            if isinstance(calib, CalibPixels):
+                calib.expect_all_rows()
+        return inputs
+
+    def _calibrate(self, frame: Frame, segments: UndecodedSegments) -> tuple[IsrInputs, IsrPlanes]:
+        """Decode a raw and apply those of the frame's calibs that improve it. Return the corrections and their result."""
         # Release an image that this frame may still have from an earlier run.
         frame.image = frame.mask = frame.variance = frame.blocks = None
         frame.strips = strips = self._choose_strips(frame)
+        make_inputs = partial(self._make_inputs, segments=segments, earlier_steps=frame.applied)
+        inputs = make_inputs(frame)
+
+        def review(counts: NDArray[Any], *, is_in_readout_order: bool) -> IsrInputs:
+            read = partial(
+                read_counts, counts=counts, inputs=inputs, planes=planes, is_in_readout_order=is_in_readout_order
+            )
+            return CalibReview(frame, make_inputs, read).run(inputs) if self.config.gain else inputs
+
         pool, rows = _buffers.pool, np.arange(segments.shape[0])
         if strips is not None:
-            pool, rows = _buffers.strip_pool, segment_rows(inputs.layout, strips, segments.shape[0])
-            inputs = restrict_inputs_to_strips(inputs, strips)
-        else:
-            for calib in (inputs.bias, inputs.dark, inputs.flat):
-                if isinstance(calib, CalibPixels):
-                    calib.expect_all_rows()
-        conditions, sample = find_conditions_to_check(frame) if self.config.gain else {}, None
+            pool, rows = _buffers.strip_pool, segment_rows(segments.amps[0].data, strips, segments.shape[0])
         planes, readout = pool.acquire(inputs.layout, len(rows), segments.shape[1])
         chosen_rows = None if strips is None else rows
         # The kernels for these corrections do not expect values that are not finite.
         accepts_floats = inputs.crosstalk is None and inputs.quadratic_crosstalk is None and inputs.linearity is None
         is_read = accepts_floats and read_float_segments(segments, inputs.layout, readout, rows=chosen_rows)
         if is_read or read_segments(segments, inputs.layout, readout, _buffers.scratch, rows=chosen_rows):
-            inputs = with_subtracted_sky_noise(inputs, readout.values)
-            if conditions:
-                sample = RowSample.take(readout.values, inputs, is_in_readout_order=True)
-            run_kernels(readout, inputs, planes)
+            measure_overscans(readout, inputs, planes)
+            reviewed = review(readout.values, is_in_readout_order=True)
+            planes.parallel_levels *= (reviewed.gain / inputs.gain)[:, None]  # Another flat may bring other gains.
+            inputs = with_subtracted_sky_noise(reviewed, readout.values)
+            calibrate_readout(readout, inputs, planes)
             overscan_rows = readout.parallel
         else:
             stack = SegmentReader().read_all(segments).pixels.take(rows, axis=1)
             inputs = with_subtracted_sky_noise(inputs, stack)
-            imaging_box = inputs.layout.data
-            if conditions:
-                place_amps(stack[:, *imaging_box.slices], inputs.layout, planes.image)
-                sample = RowSample.take(planes.image, inputs, is_in_readout_order=False)
+            imaging_box, counts = inputs.layout.data, planes.image
+            place_amps(stack[:, *imaging_box.slices], inputs.layout, counts)
             planes = run_steps(stack, inputs.with_calibs_cut_to_strips())
+            if (reviewed := review(counts, is_in_readout_order=False)) is not inputs:
+                inputs = with_subtracted_sky_noise(reviewed, stack)
+                planes = run_steps(stack, inputs.with_calibs_cut_to_strips())
             overscan_rows = stack[:, slice(*inputs.layout.parallel_rows or (0, 0)), imaging_box.x0 : imaging_box.x1]
         if inputs.layout.serial_columns is None and inputs.parallel_overscan:
             planes.overscan_noise[:] = [measure_parallel_noise(amp_rows) for amp_rows in overscan_rows]
-        if sample is None:
-            return inputs, planes, None
-        includes_bias = "dark" in conditions and conditions["dark"].includes_bias
-        return inputs, planes, find_calib_problem(sample, inputs, planes, dark_includes_bias=includes_bias)
+        return inputs, planes
 
     def _calibrate_master(self, frame: Frame, structure: FitsStructure) -> None:
         """Apply the corrections that the program which made a master has left out."""

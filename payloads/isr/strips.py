@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 from payloads.isr.inputs import AmpLayout, IsrInputs, IsrPlanes
 from payloads.plugin import Frame
 from payloads.row_strips import RowStrips
+from rapid.definitions.camera.models import Box
 
 MIN_UNUSABLE_FRACTION = 0.1
 """Minimum saturated or bad fraction of an amplifier that stars and defects cannot explain. A single strip that is
@@ -18,9 +19,8 @@ completely saturated or bad already exceeds it.
 """
 
 
-def segment_rows(layout: AmpLayout, strips: RowStrips, raw_height: int) -> NDArray[np.intp]:
+def segment_rows(imaging_box: Box, strips: RowStrips, raw_height: int) -> NDArray[np.intp]:
     """Return the rows of a segment to decode: the strips, and all rows before and after the imaging ones."""
-    imaging_box = layout.data
     return np.concatenate(
         (np.arange(imaging_box.y0), imaging_box.y0 + strips.amp_rows, np.arange(imaging_box.y1, raw_height))
     )

@@ -97,7 +97,11 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
     measured_gain = _measure_gain_in_flats(files, layout)
     gain = header_electronics.gain or measured_gain or header_electronics.ambiguous_gain or 1.0
     is_gain_contradicted = measured_gain is not None and not 1 / MAX_GAIN_RATIO < measured_gain / gain < MAX_GAIN_RATIO
-    noise_adu = next(filter(None, (_measure_first_amp_noise(raw, layout) for _, raw in files)), None)
+    # Bright pixels trail into the overscan, and raise its noise.
+    unlit_first = sorted(
+        (raw for _, raw in files), key=lambda raw: read_image_type(raw) not in {ImageType.BIAS, ImageType.DARK}
+    )
+    noise_adu = next(filter(None, (_measure_first_amp_noise(raw, layout) for raw in unlit_first)), None)
     exposure_name_prefix = (re.sub(r"[^A-Z]", "", name.upper()) + "XX")[:2]
     filters = sorted(
         {

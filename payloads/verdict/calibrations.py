@@ -20,6 +20,8 @@ ACTION_BY_VARIANT = {
     "unlit": "Check the lamp, the shutter and the covers, then repeat the exposure.",
     "saturated": "Repeat the flat with a shorter exposure time.",
     "warning": "",
+    "unconfirmed": "The earlier calib stays in use until the sky or a second series confirms the change. "
+    "If the camera has not changed, look for the cause and repeat the series.",
 }
 
 
@@ -36,6 +38,17 @@ def judge_verification(
 ) -> Verdict:
     """Return the verdict on a calibration exposure from its verification."""
     judgement = GRADE_BY_OUTCOME.get(str(metrics["verify_outcome"]), Judgement.CANNOT_TELL)
+    if judgement is not Judgement.BAD and (change := str(metrics.get("calib_change") or "")):
+        advice = ACTION_BY_VARIANT["unconfirmed"]
+        count = Evidence(what="CCDs whose master is unconfirmed", value=metrics.get("n_unconfirmed_calibs") or 1)
+        cause = Cause(
+            kind=CauseKind.CALIBRATION,
+            variant="unconfirmed",
+            text=change.removesuffix("."),
+            advice=advice,
+            evidence=(count,),
+        )
+        return Verdict(judgement=Judgement.USABLE, reason=change, advice=advice, causes=(cause,))
     if judgement is Judgement.GOOD:
         return Verdict(judgement=judgement)
     # Summaries of earlier releases have neither of these.

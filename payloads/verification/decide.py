@@ -43,6 +43,9 @@ SIGNIFICANT_DIGITS = 6
 MIN_AMPS_FOR_SCATTER = 2
 """Minimum number of amplifiers for the scatter test, because a single one cannot differ from the others."""
 
+MAX_NEGLIGIBLE_HARM = 1 / 3
+"""Fraction of a harmful deviation that is worth no warning."""
+
 MAX_FAILURES_LISTED = 20
 """Maximum number of failures listed in a metric. The verification itself lists them all."""
 
@@ -115,7 +118,19 @@ def compare_with_limits(value: Statistic, threshold: Threshold, *, n_trials: int
         outcome = Outcome.FAIL
     elif threshold.warn is not None and threshold.warn.excess(statistic) > allowance:
         outcome = Outcome.WARN
-    return Measurement(value=_round_value(statistic), uncertainty=_round_value(error), outcome=outcome)
+    measured = Measurement(value=_round_value(statistic), uncertainty=_round_value(error), outcome=outcome)
+    return _allow_harmless(measured, value.harm) if threshold.only_if_harmful else measured
+
+
+def _allow_harmless(measured: Measurement, harm: float | None) -> Measurement:
+    if harm is None or harm >= 1.0 or measured.outcome is Outcome.PASS:
+        return measured
+    outcome = Outcome.PASS if harm <= MAX_NEGLIGIBLE_HARM else Outcome.WARN
+    if outcome is measured.outcome:
+        return measured
+    return measured.model_copy(
+        update={"outcome": outcome, "note": "beyond its limit, but neither harmful nor a new fault"}
+    )
 
 
 def _as_warning(measured: Measurement) -> Measurement:

@@ -2,6 +2,7 @@
 
 from collections.abc import Callable
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from payloads.verification.models import Interval, Outcome, TestResult
 
@@ -100,6 +101,25 @@ _EXPLANATIONS = {
 """Explanations of the tests of biases, darks and flats. A key that starts with a kind applies only to that kind."""
 # fmt: on
 
+
+class Fault(NamedTuple):
+    """A physical fault, and what to do about it."""
+
+    name: str
+    action: str
+
+
+_DEAD = Fault("Dead amplifier", "Repeat the exposure. If it fails again, report the amplifier to camera support.")
+_STRAY_LIGHT = Fault("Light leak or warm sensor", _CHECK_DARKNESS)
+_UNEVEN_LIGHT = Fault("Shaded or unevenly lit flat", "Check the dome, the screen and the lamp, then repeat the flats.")
+_CHANGED_GAIN = Fault("Changed gain", _CHECK_ELECTRONICS)
+
+MIN_LIVE_RATIO = -0.9
+"""Value of the test RATIO below which an amplifier shows no light."""
+
+TESTS_BY_PRECEDENCE = ("READ_NOISE", "SATURATED", "LEVEL", "LIGHT", "DARK_CURRENT", "MEAN", "RATIO")
+"""The tests that point to a cause. A fault that fails one of them often fails the later ones and all others too."""
+
 _EXPLAINED_KINDS = frozenset({"bias", "dark", "flat"})
 
 
@@ -122,6 +142,27 @@ def explain_test(result: TestResult, kind: str) -> tuple[str, str]:
     limit_text = "" if limit is None else f", limit {explanation.format_number(limit)}"
     finding = explanation.finding.format(value=explanation.format_number(result.value))
     return f"{finding} (test {result.test}{limit_text})", explanation.action if has_failed else ""
+
+
+def name_fault(result: TestResult, kind: str, *, is_widespread: bool) -> Fault | None:
+    """Return the fault that a failed test indicates; None if its finding already says so, or if it is unknown.
+
+    ``is_widespread`` says whether the test objects to much of the CCD, as for light, or to few of its amplifiers.
+    """
+    if result.outcome is not Outcome.FAIL or result.value is None or kind not in _EXPLAINED_KINDS:
+        return None
+    if result.test == "READ_NOISE":
+        return _DEAD if result.value < 1.0 else Fault("Noisy amplifier", _EXPLANATIONS["READ_NOISE"].action)
+    if result.test in {"MEAN", "DARK_CURRENT"}:
+        return _STRAY_LIGHT if is_widespread and result.value > 0 else Fault("Changed bias level", _CHECK_ELECTRONICS)
+    if kind != "flat":
+        return None
+
+    if not is_widespread and result.test in {"LEVEL", "RATIO"}:
+        return _DEAD if result.test == "LEVEL" or result.value < MIN_LIVE_RATIO else _CHANGED_GAIN
+    if result.test in {"RATIO", "SCATTER"} or (result.test == "NOISE" and result.value > 0):
+        return _UNEVEN_LIGHT
+    return None
 
 
 def _find_crossed_limit(value: float, interval: Interval | None) -> float | None:

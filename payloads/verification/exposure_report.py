@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from payloads.measured import MeasuredDetector, Metric
 from payloads.verification.decide import MAX_FAILURES_LISTED, combine_detector_results, format_failures
-from payloads.verification.explanations import explain_test
+from payloads.verification.explanations import TESTS_BY_PRECEDENCE, explain_test, name_fault
 from payloads.verification.layout import as_json, as_yaml, detector_layout, exposure_layout
 from payloads.verification.models import ExposureVerification, Outcome, TestResult, Verification
 from payloads.verification.thresholds import Thresholds
@@ -84,6 +84,7 @@ def report_exposure(
             "verify_failures": format_failures(verdict.failures),
             "verify_warnings": ", ".join(f"{test} {n}" for test, n in warning_counts.most_common(MAX_FAILURES_LISTED)),
             **_explain_main_test(verdict, list(verifications.values()), camera),
+            **_describe_change(detector_results),
         },
         yaml_document=as_yaml(document),
         json_document=as_json({**document, "DETECTORS": detectors}),
@@ -93,7 +94,7 @@ def report_exposure(
 def _explain_main_test(
     verdict: ExposureVerification, verifications: Sequence[Verification], camera: Camera
 ) -> dict[str, Metric]:
-    """Return the metrics that explain the test that most often has the exposure's outcome; none if it has passed."""
+    """Return the metrics that explain the exposure's outcome by its most telling test; none if it has passed."""
     if verdict.outcome is Outcome.PASS:
         return {}
     # The tests over all detectors are listed like those of a detector without a name.
@@ -109,15 +110,39 @@ def _explain_main_test(
     ]
     if not results:
         return {}
-    test, count = Counter(result.test for result in results).most_common(1)[0]
+    counts = Counter(result.test for result in results)
+    telling_tests = TESTS_BY_PRECEDENCE if verdict.outcome is Outcome.FAIL else ()
+    test = next((name for name in telling_tests if name in counts), counts.most_common(1)[0][0])
+    count = counts[test]
     worst = max((result for result in results if result.test == test), key=_measure_excess)
+
     finding, action = explain_test(worst, verdict.kind)
+    if fault := name_fault(worst, verdict.kind, is_widespread=_is_widespread(worst, verifications)):
+        finding, action = f"{fault.name}. {finding}", fault.action
     has_several_amps = len(camera.detectors[0].amps) > 1
     names = (worst.detector if len(camera.detectors) > 1 else None, worst.amp if has_several_amps else None)
     location = " ".join(filter(None, names))
     if location:
         finding += f" in {location}" + (f", and similarly in {count - 1} more" if count > 1 else "")
     return {"verify_finding": finding, "verify_action": action}
+
+
+def _is_widespread(result: TestResult, verifications: Sequence[Verification]) -> bool:
+    """Return whether a test objects to over a quarter of the amplifiers of the result's CCD."""
+    rows = [row for one in verifications if one.detector_name == result.detector for row in one.amps.values()]
+    outcomes = [row[result.test].outcome for row in rows if result.test in row]
+    return not outcomes or 4 * (outcomes.count(Outcome.FAIL) + outcomes.count(Outcome.WARN)) > len(outcomes)
+
+
+def _describe_change(detector_results: Sequence[MeasuredDetector]) -> dict[str, Metric]:
+    """Return the metrics of the new masters that await a confirmation; none if there are none."""
+    changed = [result for result in detector_results if result.metrics.get("calib_change")]
+    if not changed:
+        return {}
+    sentence = str(changed[0].metrics["calib_change"])
+    if len(detector_results) > 1:
+        sentence += f" That is in {changed[0].detector_name}; {len(changed)} of {len(detector_results)} CCDs differ."
+    return {"calib_change": sentence, "n_unconfirmed_calibs": len(changed)}
 
 
 def _measure_excess(result: TestResult) -> float:

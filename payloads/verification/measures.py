@@ -45,6 +45,15 @@ BIAS_STRUCTURE_E = 1.5
 OFFSET_SLOPE_E = 20.0
 """Typical difference of the offset between the two halves of a sensor [electron]."""
 
+HARMFUL_OFFSET_SIGMA = 1.5
+"""Offset that is harmful, in units of a pixel's noise. It nearly doubles the error of an unlit pixel."""
+
+HARMFUL_NOISE_RISE = 0.5
+"""Relative rise of the noise that is a fault. It more than doubles the variance."""
+
+HARMFUL_FLAT_PATTERN = 0.03
+"""Relative rms by which a flat must differ from its master to be a fault. Dust and another lamp cause less."""
+
 ELECTRONICS_TESTS = {
     "bias": frozenset({"READ_NOISE", "NOISE", "CR_NOISE", "INPUT_SCATTER"}),
     "dark": frozenset({"READ_NOISE", "NOISE", "INPUT_SCATTER"}),
@@ -70,12 +79,15 @@ class Statistic:
         Standard error of the value, if it is known.
     is_in_standard_errors
         Whether the limits are in standard errors, so that the value is divided by its error.
+    harm
+        The size of the deviation, relative to one that harms images or shows a new fault; None if the limits alone tell.
     """
 
     value: float | None = None
     error: float | None = None
     is_in_standard_errors: bool = False
     note: str = ""
+    harm: float | None = None
 
 
 @dataclass(frozen=True)
@@ -198,6 +210,13 @@ def _measured_noise(inputs: AmpInputs) -> float | None:
     return next((value for name in names if (value := inputs.number(name)) is not None), None)
 
 
+def _includes_fixed_pattern(inputs: AmpInputs) -> bool:
+    """Return whether the measured read noise is only an upper limit, because no master bias has removed the pattern."""
+    if inputs.amp.has_overscan or inputs.kind != "bias":
+        return False
+    return all(inputs.number(name) is None for name in ("input_scatter_electron", "residual_stdev_e"))
+
+
 _NO_CALIB_NOTE = "there is no certified calib to subtract"
 
 
@@ -206,7 +225,13 @@ def _residual_mean(inputs: AmpInputs) -> Statistic:
     if mean is None or stdev is None or n_px is None:
         return Statistic(note=_NO_CALIB_NOTE)
     # The measured scatter already includes that of the calib's pixels and overscan levels.
-    return Statistic(mean, mean_error(inputs.amp, stdev, n_px), is_in_standard_errors=True)
+    return Statistic(
+        mean, mean_error(inputs.amp, stdev, n_px), is_in_standard_errors=True, harm=_find_offset_harm(mean, stdev)
+    )
+
+
+def _find_offset_harm(offset_e: float, noise_e: float) -> float | None:
+    return abs(offset_e) / (HARMFUL_OFFSET_SIGMA * noise_e) if noise_e > 0 else None
 
 
 def _corner_offset(inputs: AmpInputs) -> Statistic:
@@ -217,9 +242,9 @@ def _corner_offset(inputs: AmpInputs) -> Statistic:
     if stdev is None:
         return Statistic(offset)
     corner = find_readout_corner(inputs.amp)
-    return Statistic(
-        offset, mean_error(inputs.amp.model_copy(update={"trimmed": corner}), stdev, corner.width * corner.height)
-    )
+    error = mean_error(inputs.amp.model_copy(update={"trimmed": corner}), stdev, corner.width * corner.height)
+    has_master = inputs.number("residual_stdev_e") is not None
+    return Statistic(offset, error, harm=_find_offset_harm(offset, stdev) if has_master else 0.0)
 
 
 def find_readout_corner(amp: Amp) -> Box:
@@ -269,7 +294,11 @@ def _excess_noise(inputs: AmpInputs) -> Statistic:
     if inputs.amp.has_overscan and (inputs.amp.is_guess or inputs.amp.serial_overscan is None):
         # The read noise is then estimated from the overscan alone, so the sampling error of that estimate is added.
         error += read_noise**2 / (read_noise**2 + signal_e) / math.sqrt(_n_read_noise_pixels(inputs.amp))
-    return Statistic(stdev / expected - 1.0, error)
+    excess = stdev / expected - 1.0
+    harm = abs(excess) / HARMFUL_NOISE_RISE
+    if inputs.kind == "flat" and excess > 0 and mean > 0:
+        harm = math.sqrt(stdev**2 - expected**2) / mean / HARMFUL_FLAT_PATTERN
+    return Statistic(excess, error, harm=harm)
 
 
 def _cosmic_ray_noise(inputs: AmpInputs) -> Statistic:
@@ -286,7 +315,13 @@ def _read_noise_ratio(inputs: AmpInputs) -> Statistic:
     if inputs.amp.read_noise <= 0:
         return Statistic(note="the camera's definition has no nominal value")
     ratio = measured / inputs.amp.read_noise
-    return Statistic(ratio, ratio / math.sqrt(2.0 * _n_read_noise_pixels(inputs.amp)))
+    error = ratio / math.sqrt(2.0 * _n_read_noise_pixels(inputs.amp))
+    # An amplifier that has always been noisy is no news. Nor is one that differs from an outdated nominal value.
+    usual = inputs.number("read_noise_usual_e")
+    harm = abs(measured / usual - 1.0) / HARMFUL_NOISE_RISE if usual else None
+    if ratio > 1.0 and _includes_fixed_pattern(inputs):
+        harm = 0.0
+    return Statistic(ratio, error, harm=harm)
 
 
 def _read_noise_consistent(inputs: AmpInputs) -> Statistic:
@@ -474,7 +509,7 @@ def is_applicable(test: str, kind: str, metrics: Mapping[str, Metric]) -> bool:
 
 
 _METRIC_BY_OPTIONAL_TEST = {"LIGHT": "uneven_light_e_per_s", "STARS": "n_stars_in_flat"}
-"""The tests that are not made for Rubin's cameras, whose builds lack these metrics."""
+"""The tests whose metrics the builds of earlier releases may lack."""
 
 _BUILD_MEASURES = {"LEVELS": _input_level_scatter, "CLIPPED": _metric("n_clipped_fraction")}
 

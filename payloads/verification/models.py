@@ -110,7 +110,9 @@ class Measurement(FrozenModel):
     value: float | None = Field(default=None, description="None if it could not be measured.")
     uncertainty: float | None = Field(default=None, description="Standard error of the value, where it is known.")
     outcome: Outcome = Outcome.PASS
-    note: str = Field(default="", description="Reason for a missing value.")
+    note: str = Field(
+        default="", description="Reason for a missing value, or for a milder outcome than its limits give."
+    )
 
 
 class TestResult(FrozenModel):
@@ -154,7 +156,7 @@ class TestResult(FrozenModel):
         interval = self.error if self.outcome is Outcome.FAIL else self.warn or self.error
         limit = ""
         if interval is not None and value:
-            limit = "; ".join(part for part in (str(interval), self.within_uncertainty_note) if part)
+            limit = "; ".join(part for part in (str(interval), self.note or self.within_uncertainty_note) if part)
         return f"{location} {self.test}: {self.outcome.value}, {value_text}{f' ({limit})' if limit else ''}"
 
 

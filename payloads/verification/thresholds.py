@@ -1,8 +1,8 @@
 """Load the limits of the verification tests, which are dated entries in data files.
 
 An entry of ``data/thresholds.yaml`` has a test's intervals for warning and failure, a reason and a start date. It may
-apply only to some cameras, CCD types, detectors or amplifiers. The most specific valid entry takes precedence, then the
-newest, then the one in the site's file.
+apply only to some cameras, CCD types, detectors or amplifiers. An entry of the site's file takes precedence over the
+packaged ones, then the most specific valid entry, then the newest.
 """
 
 import hashlib
@@ -59,6 +59,10 @@ class Threshold(FrozenModel):
         default=3.0,
         ge=0,
         description="A value exceeds a limit if it does so by more than this number of standard errors.",
+    )
+    only_if_harmful: bool = Field(
+        default=False,
+        description="For MEAN, AMP_CORNER, NOISE and READ_NOISE: whether a value beyond a limit must also harm images or be new.",
     )
     required: tuple[Subject, ...] = Field(
         default=(Subject.MASTER,), description="Subjects that do not pass without this value."
@@ -126,9 +130,10 @@ class Threshold(FrozenModel):
 
 
 class Thresholds:
-    """The entries of all files, in order. Among equally specific entries, the one in the last file takes precedence."""
+    """The entries of all files, in order. The first ``n_packaged`` apply only where no other does."""
 
-    def __init__(self, entries: Iterable[Threshold]) -> None:
+    def __init__(self, entries: Iterable[Threshold], *, n_packaged: int = 0) -> None:
+        self._n_packaged = n_packaged
         self.entries = tuple(entries)
         text = json.dumps([entry.model_dump(mode="json") for entry in self.entries], sort_keys=True)
         self.digest = hashlib.sha256(text.encode()).hexdigest()[:12]
@@ -173,7 +178,7 @@ class Thresholds:
                 or (entry.amps and (amp is None or amp.name.upper() not in entry.amps))
             ):
                 continue
-            rank = (entry.specificity, entry.valid_from, index)
+            rank = (index >= self._n_packaged, entry.specificity, entry.valid_from, index)
             if entry.test not in best_by_test or rank > best_by_test[entry.test][0]:
                 best_by_test[entry.test] = (rank, entry)
         return {test: entry for test, (_, entry) in best_by_test.items()}
@@ -243,6 +248,7 @@ def _load(path: Path | None, file_version: tuple[int, int] | None) -> Thresholds
     from payloads.verification.measures import known_tests
 
     entries = read_thresholds(BUILT_IN_PATH)
+    n_packaged = len(entries)
     if path is not None:
         entries += read_thresholds(path)
     for index, entry in enumerate(entries):
@@ -254,7 +260,7 @@ def _load(path: Path | None, file_version: tuple[int, int] | None) -> Thresholds
                     f"thresholds.{index}.test",
                     f"{entry.test} is not a test of a {entry.scope.value} of kind {kind}; there are {valid_names}",
                 )
-    return Thresholds(entries)
+    return Thresholds(entries, n_packaged=n_packaged)
 
 
 def check_detector_names(thresholds: Thresholds, camera: Camera, *, file: Path | None = None) -> None:

@@ -31,6 +31,8 @@ MAX_GAP_AT_DATE_CHANGE = timedelta(hours=1)
 TWILIGHT_HOURS = 2
 """Number of hours after dawn within which an exposure still belongs to the night, so that no further one is expected."""
 
+UNCONFIRMED_NOTE = " The master of this series is used only if the sky or a second series confirms it."
+
 MAX_HISTORY_PAGES = 5
 """Maximum number of pages of summaries that a starting head reads to find an on-sky exposure before the calibrations."""
 
@@ -274,21 +276,31 @@ class RecentExposures:
         }
 
     def _add_master(self, master: AlertExposure) -> None:
-        """Grade the last input exposure of a rejected master calib as Bad.
+        """Give the last input exposure of a master calib the news that the master is rejected or unconfirmed.
 
-        Nothing changes if an exposure of that image type is Bad already, because the rules then know of the problem.
+        If an exposure of that image type is Bad already, the rules know of the problem, and no second one is added.
         """
-        failed_types = {other.image_type for other in self.tonight if other.values["verdict"] == Judgement.BAD}
-        if master.values["verdict"] != Judgement.BAD or master.image_type in failed_types:
+        is_rejected = master.values["verdict"] == Judgement.BAD
+        n_unconfirmed = master.values.get("n_unconfirmed_calibs")
+        index = next((i for i, other in enumerate(self.tonight) if other.exposure_id == master.exposure_id), None)
+        if index is None or self.tonight[index].is_sky:
             return
-        for index, other in enumerate(self.tonight):
-            if other.exposure_id == master.exposure_id and not other.is_sky:
-                self.tonight[index] = replace(
-                    other,
-                    values=other.values | {"verdict": Judgement.BAD.value},
-                    verdict_text=f"The master of its sequence was rejected. {master.verdict_text}",
-                    merge_priority=(True, other.merge_priority[1] + 1),
-                )
+        last = self.tonight[index]
+        failed_types = {other.image_type for other in self.tonight if other.values["verdict"] == Judgement.BAD}
+
+        if is_rejected and master.image_type not in failed_types:
+            values: dict[str, Any] = {"verdict": Judgement.BAD.value}
+            text = f"The master of its sequence was rejected. {master.verdict_text}"
+        elif n_unconfirmed and last.values["verdict"] == Judgement.BAD:
+            values = {}
+            text = f"{last.verdict_text.removesuffix(UNCONFIRMED_NOTE)}{UNCONFIRMED_NOTE}"
+        elif n_unconfirmed and not is_rejected:
+            values = {"n_unconfirmed_calibs": n_unconfirmed}
+            text = master.verdict_text.partition(". ")[2]  # without the grade
+        else:
+            return
+        priority = True, last.merge_priority[1] + 1
+        self.tonight[index] = replace(last, values=last.values | values, verdict_text=text, merge_priority=priority)
 
     def count_blind_exposures(self, now: datetime, *, of_grade: bool) -> Reading:
         """Return the number of the newest science exposures in a row that have no grade, or else that lack the same step."""

@@ -63,6 +63,17 @@
   severity: serious
   message: "The {subject} {exposure} has failed. {detail}"
 
+- name: unconfirmed_calib
+  description: >-
+    It fires when a new master is unlike the calib in use, so that the sky, a second series or a person must confirm it.
+    If exposures of its series have failed, their alert says so instead.
+  formula: n_unconfirmed_calibs
+  image_types: [bias, dark, flat]
+  when: {min: 1}
+  episode_gap_s: 1860
+  expire_after_s: 1800
+  message: "{detail}"
+
 - name: dead_amplifier
   description: It fires when a previously working amplifier stops working. The alert names it, and closes after 12 hours.
   system: n_new_dead_amps

@@ -30,6 +30,7 @@ from rapid.cli.output import print_json, print_note
 from rapid.cli.request import EXIT_NOT_DONE
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import DataStores, LiveStores, Stores, whoami
+from rapid.definitions.calib_admission import Standing
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import ConfigurationError, NotFoundError
@@ -56,7 +57,7 @@ def _expand_ids(stores: Stores, ids: list[str]) -> list[str]:
 
 def _read_calib_states(stores: Stores) -> dict[str, str]:
     """Return the state of every calib of the camera."""
-    return {record.calib_id: record.state.value for record in stores.results.calibs(stores.camera.name, state=None)}
+    return {record.calib_id: record.status for record in stores.results.calibs(stores.camera.name, state=None)}
 
 
 def _resolve_unless_calib(name: str, stores: Stores) -> list[str]:
@@ -270,7 +271,7 @@ def _print_calibs(records: list[CalibRecord], *, as_json: bool) -> None:
         return
     rows = [
         (
-            record.state.value + ("*" if record.is_overridden else ""),
+            record.status + ("*" if record.is_overridden else ""),
             (record.outcome or "-").replace("_", " "),
             f"{record.valid_from:%Y-%m-%dT%H:%M:%S}",
             record.certified_by,
@@ -311,8 +312,12 @@ def show(
         document["history"] = events
         print_json(document)
         return
-    until = f" to {record.valid_to:%Y-%m-%dT%H:%M:%S}" if record.valid_to else ""
-    print(f"{record.calib_id}: {record.state.value}{', overridden' if record.is_overridden else ''}")
+    until = (
+        f" to {record.valid_to:%Y-%m-%dT%H:%M:%S}" if record.valid_to and record.standing is not Standing.SPARE else ""
+    )
+    print(f"{record.calib_id}: {record.status}{', overridden' if record.is_overridden else ''}")
+    if record.admission is not None and record.admission.comparison:
+        print(one_line(f"  {record.admission.comparison}"))
     print(
         f"  {record.kind} of {stores.camera.by_id[record.detector].name}, {record.physical_filter or 'no filter'}, version {record.version}"
     )
@@ -328,6 +333,8 @@ def show(
         )
     if record.inputs:
         print(f"  built from {pluralize(len(record.inputs), 'exposure')}, {record.inputs[0]} to {record.inputs[-1]}")
+    if left_out := sorted(set(record.provenance.inputs if record.provenance else ()) - set(record.inputs)):
+        print(f"  left out as odd or too noisy: {', '.join(map(str, left_out))}")
     for event in events:
         reason = f": {one_line(event.reason)}" if event.reason else ""
         print(

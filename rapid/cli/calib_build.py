@@ -134,13 +134,13 @@ def import_calibs(
     stores: LiveStores,
     repository: Annotated[str, typer.Argument(help="Root or label of the Butler repository.")],
     collection: Annotated[str, typer.Option(help="Calibration collection or chain; CAMERA/calib by default.")] = "",
-    kind: Annotated[str | None, typer.Option(help="Only this kind: bias, dark or flat.")] = None,
+    kind: Annotated[str | None, typer.Option(help="Only this kind: bias, dark, flat or defects.")] = None,
     detector: Annotated[str | None, typer.Option(help="Only this detector: R22_S11 or 94.")] = None,
     at: Annotated[
         datetime | None, typer.Option(help="Import the calibs valid at this time [TAI]; now by default.")
     ] = None,
 ) -> None:
-    """Import the certified biases, darks and flats of a Butler repository.
+    """Import the certified biases, darks, flats and defects of a Butler repository.
 
     Example: rapid calib import /repo/main --collection LSSTCam/calib
     """
@@ -166,7 +166,7 @@ def import_calibs(
         certified_calibs = find_certified(butler, collection, stores.camera, kinds=[kind] if kind else KINDS, at=at)
         for calib in (calib for calib in certified_calibs if detector_id in {None, calib.detector.id}):
             try:
-                record = import_calib(butler, calib, store, camera=stores.camera.name, author=whoami())
+                record = import_calib(butler, calib, store, stores.results, camera=stores.camera, author=whoami())
             except (RapidError, OSError, ValueError) as error:
                 n_failed += 1
                 print_note(f"the {calib.kind} of {calib.detector.name} was not imported: {error}")

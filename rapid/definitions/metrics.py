@@ -31,7 +31,14 @@ _STATISTIC_NAME = re.compile(r"(.+)_(median|mean|scatter|total|min|max|stdev|rms
 _UNCERTAINTY_NAME = re.compile(r"(.+)_error(_.+)?")
 _DETECTOR_COUNT_PREFIX = "n_detectors_"
 _TEXT_SUFFIXES = ("_note", "_system", "_source", "_mode", "_unit")
-_TEXT_METRICS = {"verify_outcome", "verify_failures", "verify_warnings", "verify_finding", "verify_action"}
+_TEXT_METRICS = {
+    "verify_outcome",
+    "verify_failures",
+    "verify_warnings",
+    "verify_finding",
+    "verify_action",
+    "calib_change",
+}
 _UNIT_SYMBOLS = {
     "arcsec": "″", "electron": "e⁻", "adu": "ADU", "um": "µm", "pix": "px", "deg_C": "°C", "Mbyte": "MB", "byte": "B", " / ": "/"
 }  # fmt: skip

@@ -248,6 +248,10 @@ metrics:
   input_scale_mean_square: {title: Mean squared scale of the darks, decimals: 3, description: "Mean square of the factors that scale the darks of a master to the length of the newest one."}
   residual_gain_ratio: {title: Gain of the master flat, decimals: 3, description: "Gain measured in the inputs of the master flat, divided by the gain in use."}
   read_noise_expected_e: {title: Expected read noise, decimals: 2, description: "Read noise from the newest photon transfer curve, or else the nominal value."}
+  read_noise_usual_e: {title: Usual read noise, decimals: 2, description: "Read noise in the exposures of the master bias in use."}
+  input_pattern_scatter: {title: Scatter of the inputs' patterns, unit: "", description: "The rms by which large regions differ between the exposures of a master, in the master's unit."}
+  calib_change: {title: Unconfirmed change, description: "A sentence on how a new master differs from the calib in use."}
+  n_unconfirmed_calibs: {title: Unconfirmed masters, description: "Number of CCDs whose new master needs a confirmation."}
   verify_n_amps: {title: Amplifiers verified, description: "Number of amplifiers that verification tested."}
   verify_n_failed_amps: {title: Amplifiers failed, description: "Number of amplifiers that failed a verification test."}
   verify_n_warnings: {title: Number of warnings, description: "Number of verification tests that warned, over all amplifiers."}
@@ -255,7 +259,7 @@ metrics:
   verify_outcome: {title: Verification, description: "The worst result of all tests: pass, warn or fail."}
   verify_failures: {title: Tests failed, description: "The tests that failed."}
   verify_warnings: {title: Test warnings, description: "The tests that warned, and how often."}
-  verify_finding: {title: Main test result, description: "The test that failed or warned most often, with its worst value and its limit."}
+  verify_finding: {title: Main test result, description: "The fault and the test that shows it best, with its worst value and its limit."}
   verify_action: {title: Action for the failed test, description: "What to do about that test if it failed."}
 
   # Instrument signature removal
@@ -276,6 +280,8 @@ metrics:
   calib_problem: {title: Problem with a calib, description: "A sentence on the first calib that made the image worse when it was tried."}
   calib_problem_kind: {title: Kind of the calib with a problem, description: "The kind of that calib: bias, dark or flat."}
   calibs_refused: {title: Calibs refused, description: "The ids of the calibs that were not applied because they made the image worse, each with the reason."}
+  calibs_confirmed: {title: Calibs confirmed, description: "The ids of the surprising calibs that fit this image better than their predecessors."}
+  calibs_contradicted: {title: Calibs contradicted, description: "The ids of the surprising calibs that fit this image less well than their predecessors."}
   is_imported: {title: Master of another program, unit: "", decimals: 0, description: "It is 1 for a master that another program has combined."}
   measured_fraction: {title: Rows measured, decimals: 2, description: "Fraction of the rows that was measured, if not all. Counts are estimates for the whole CCD."}
   all_rows_note: {title: Why all rows were measured, description: "The reason why all rows were measured instead of a sample."}

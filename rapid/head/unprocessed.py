@@ -3,10 +3,10 @@
 from datetime import UTC, datetime, timedelta
 
 from rapid.base.text.plurals import pluralize
+from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.refused_calibs import read_refused_calibs
 from rapid.definitions.pipeline.store import default_pipeline_registry
-from rapid.head.calibs.late_calibs import CHECKED_CALIB_KINDS
 from rapid.head.calibs.planner import BuildPlanner, make_build_key
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
@@ -41,8 +41,9 @@ def _list_unbuilt_masters(results: ResultsStore, camera: Camera, summaries: list
     kinds = set()
     for sequence in planner.find_sequences(summaries, now=tomorrow):
         key = make_build_key(sequence)
-        is_missing = sequence.kind in CHECKED_CALIB_KINDS and (key.exposure_id, key.pipeline) not in built
-        if is_missing and sequence.is_complete and planner.plan_build(sequence) is not None:
+        is_missing = sequence.kind in COMPARED_KINDS and (key.exposure_id, key.pipeline) not in built
+        is_due = is_missing and sequence.is_complete and not planner.is_built_on_request(sequence)
+        if is_due and planner.plan_build(sequence) is not None:
             kinds.add(sequence.kind)
     return sorted(kinds)
 
@@ -51,7 +52,7 @@ def _list_late_masters(results: ResultsStore, summary: ExposureSummary) -> list[
     chooser, kinds = CalibChooser(results), []
     for result in results.results_of(summary)[:1]:
         refused = read_refused_calibs(result.metrics)
-        for kind in CHECKED_CALIB_KINDS:
+        for kind in COMPARED_KINDS:
             record = chooser.choose(summary.camera, result.detector, summary.metadata, kind, refused=refused)
             is_newer = record and result.finished_at and record.created_at > result.finished_at
             if is_newer and kind not in result.provenance.calibs:

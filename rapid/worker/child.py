@@ -11,8 +11,7 @@ exposures. An *afterburner* is a pipeline that runs later and adds to the stored
 
 from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.base.runtime.process_start import begin_startup, end_startup
-from rapid.definitions.calib_kinds import GAINS, calib_kind
-from rapid.definitions.exposure.calib_keys import calib_key
+from rapid.definitions.calib_kinds import GAINS
 
 if __name__ == "__main__":
     begin_startup()
@@ -33,23 +32,22 @@ import numpy as np
 import pydantic_core
 import structlog
 
-from payloads.calib_packing import pack_calib
 from payloads.combine.stack import release_spare_file
 from payloads.kernel import watch_compilations
-from payloads.plugin import EXCLUDED, Frame
+from payloads.plugin import EXCLUDED
 from rapid.base.runtime.line_process import open_reply_pipe
-from rapid.board.dispatch.models import Job
+from rapid.board.dispatch.models import PROMPT, Job
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.detector_files import has_assigned_number
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
 from rapid.definitions.exposure.fits_cards import header as write_header
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
+from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.definitions.sky_folder import SKY_FOLDER_VARIABLE
 from rapid.errors import (
-    ConfigurationError,
     NotFoundError,
     PayloadError,
     PayloadRetryError,
@@ -59,6 +57,7 @@ from rapid.errors import (
 )
 from rapid.outside.arrival.raw_locator import RawLocator
 from rapid.outside.arrival.source import read_raw
+from rapid.stores.calibs.standing import record_sky_decisions
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs, PinnedCalibs
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.exclusions.store import ExclusionStore
@@ -70,6 +69,7 @@ from rapid.stores.results.models import CalibState, DetectorResult, DetectorStat
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.stores.retention.ledger import FileLedger
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload, serialise_error
+from rapid.worker.new_calibs import CalibRegistrar
 from rapid.worker.preloads import PreloadedVisits
 from rapid.worker.run import ExcludedAmpsLookup, PipelineRun, PipelineRunner, RawInput, RawUnavailableError
 from rapid.worker.verify import CalibVerifier
@@ -175,6 +175,7 @@ class ChildWorker:
         self.preloads = PreloadedVisits(self.results, self._calib_cache, self.runner.list_payloads)
         self._exclusions = ExclusionStore(self.results.engine)
         self.verifier = CalibVerifier(self.runner, make_calibs, settings.thresholds)
+        self._registrar = CalibRegistrar(self.calibs, self.results, self.verifier)
         if settings.camera is not None:
             with contextlib.suppress(RapidError):  # if the definition is invalid, each job will fail with that error
                 load_camera(settings.camera)
@@ -205,11 +206,14 @@ class ChildWorker:
             and (result := self._find_input_result(job, exposure_id, skipped_inputs, camera))
         }
         get_excluded_amps = self._make_excluded_amps_lookup(camera) if job.inputs else None
-        raw = _read_raw(job.raw_uri, job.batch.exposure_id, job.detector)
+        # A detector that lacks the last exposure of a series is built from its newest one.
+        ids_by_raw = {result.provenance.raw: exposure_id for exposure_id, result in input_results.items()}
+        raw_exposure_id = ids_by_raw.get(job.raw_uri, job.batch.exposure_id)
+        raw = _read_raw(job.raw_uri, raw_exposure_id, job.detector)
         locator = RawLocator.for_role(camera, self.results, self._raws)
         # The header of a raw whose number was assigned does not tell whether it is still the job's exposure.
-        if has_assigned_number(raw.uri) and locator.is_replaced(raw.uri, job.batch.exposure_id, job.detector):
-            raise RawUnavailableError.replaced(raw.uri, job.batch.exposure_id)
+        if has_assigned_number(raw.uri) and locator.is_replaced(raw.uri, raw_exposure_id, job.detector):
+            raise RawUnavailableError.replaced(raw.uri, raw_exposure_id)
         inputs = [(one, partial(_load_input, locator, result, raw)) for one, result in input_results.items()]
         base_pipeline = base_pipeline_name(pipeline.name)
         run = self.runner.run(
@@ -221,6 +225,9 @@ class ChildWorker:
             calibs=self._get_base_result_calibs(job, base_pipeline) if base_pipeline is not None else None,
             get_excluded_amps=get_excluded_amps,
         )
+        skipped_inputs |= run.frame.skipped_inputs
+        if raw_exposure_id != job.batch.exposure_id:
+            self._move_to_batch(run.result, job)
         if input_results:
             # A build that reuses existing master calibs does not read its input raws, so take their recorded checksums.
             recorded_checksums = {
@@ -242,18 +249,23 @@ class ChildWorker:
             return ChildReply(result=run.result, joins=base_pipeline)
         certified_calib_id = None
         if pipeline.builds and pipeline.builds != GAINS.name:
-            certified_calib_id = self._verify_and_register_calib(
-                run,
-                pipeline,
-                camera,
-                list(input_results),
-                load_newest_raw=inputs[-1][1] if inputs else None,
-                get_excluded_amps=get_excluded_amps,
-            )
+            combined = {exposure_id: load for exposure_id, load in inputs if exposure_id not in skipped_inputs}
+            record = self._registrar.register(run, pipeline, combined, get_excluded_amps=get_excluded_amps)
+            certified_calib_id = record.calib_id if record.state is CalibState.CERTIFIED else None
         else:
             self.verifier.verify_exposure(run, pipeline)
+        if job.batch.run == PROMPT:
+            record_sky_decisions(self.results, run.result)
         run.frame.inputs = []
         return ChildReply(result=run.result, certified=certified_calib_id)
+
+    def _move_to_batch(self, result: DetectorResult, job: Job) -> None:
+        """Give a build's result the exposure of its batch, so that the calibs of all detectors form one set."""
+        result.exposure = job.batch.exposure_id
+        result.day_obs = exposure_id_to_day_obs(result.exposure)
+        result.seq_num = exposure_id_to_seq_num(result.exposure)
+        starts = (summary.metadata.begin for summary in self.results.summary_versions(job.camera, result.exposure))
+        result.begin = next(filter(None, starts), result.begin)
 
     def _get_base_result_calibs(self, job: Job, pipeline: str) -> PinnedCalibs:
         """Return the calibs of the result that an afterburner extends, so that it measures the same image."""
@@ -283,6 +295,9 @@ class ChildWorker:
             if status is not None and status.state is not DetectorState.SUPERSEDED:
                 skipped_inputs[exposure_id] = f"{status.state.value}: {status.reason or 'no reason given'}"
                 return None
+        if self.results.summary_versions(job.camera, exposure_id):
+            skipped_inputs[exposure_id] = "the detector was not read out"
+            return None
         message = f"no result of exposure {exposure_id} detector {job.detector} to build from"
         raise PayloadError(message, exposure=exposure_id, detector=job.detector)
 
@@ -317,76 +332,6 @@ class ChildWorker:
             return self._exclusions.find_excluded(camera, info.begin).amps.get(camera.by_id[info.detector].name, {})
 
         return find_excluded_amps
-
-    def _verify_and_register_calib(
-        self,
-        run: PipelineRun,
-        pipeline: Pipeline,
-        camera: Camera,
-        inputs: list[int],
-        *,
-        load_newest_raw: Callable[[], RawInput] | None,
-        get_excluded_amps: ExcludedAmpsLookup | None,
-    ) -> str | None:
-        """Verify a new calib and register it as certified or rejected. Return its id if it was certified.
-
-        ``load_newest_raw`` reads the newest input exposure, which is calibrated with the new calib as a test.
-        """
-        frame: Frame = run.frame
-        if frame.image is None or pipeline.builds is None:
-            message = f"pipeline {pipeline.name} built nothing"
-            raise PayloadError(message, pipeline=pipeline.name)
-        info = run.info
-        try:
-            calib = pack_calib(pipeline.builds, frame.image, frame.variance, frame.counts)
-        except ValueError as error:
-            raise ConfigurationError("image", str(error)) from error
-        # Free these arrays first, because the verification calibrates another full image.
-        frame.image = frame.variance = frame.counts = frame.mask = None
-        verification = None
-        if load_newest_raw is not None:
-            verification = self.verifier.verify_master(
-                run,
-                pipeline.builds,
-                calib,
-                load_newest_raw(),
-                tuple(inputs),
-                frame.excluded_amps,
-                get_excluded_amps=get_excluded_amps,
-            )
-        table = frame.calib_table if frame.calib_table is not None else _collect_finite_amp_metrics(frame.amps)
-        if not calib_kind(pipeline.builds).is_table_of_curves:
-            table = {**table, **{amp: {**table.get(amp, {}), EXCLUDED: 1.0} for amp in frame.excluded_amps}}
-        record = self.calibs.certify(
-            kind=pipeline.builds,
-            camera=camera.name,
-            detector=info.detector,
-            physical_filter=calib_key(pipeline.builds, info) or None,
-            image=calib,
-            table=table,
-            valid_from=frame.valid_from or info.begin or camera.start_of_day(info.day_obs),
-            inputs=inputs,
-            certified_by="policy",
-            note=f"{pipeline.name} {pipeline.version}",
-            provenance=run.result.provenance,
-            verified=verification,
-            conditions=frame.calib_conditions,
-        )
-        run.result.metrics["calib_id"] = record.calib_id
-        run.result.metrics["calib_state"] = record.state.value
-        return record.calib_id if record.state is CalibState.CERTIFIED else None
-
-
-def _collect_finite_amp_metrics(amps: dict[str, dict[str, Any]]) -> dict[str, dict[str, float]]:
-    """Return the per-amp metrics that are finite numbers."""
-    return {
-        amp: {
-            name: float(value)
-            for name, value in values.items()
-            if isinstance(value, int | float) and not isinstance(value, bool) and np.isfinite(value)
-        }
-        for amp, values in amps.items()
-    }
 
 
 def write_table_json(table: Mapping[str, Sequence[Any]]) -> bytes:

@@ -10,6 +10,8 @@ from pathlib import Path
 import structlog
 
 from payloads.calib_packing import PackedCalib
+from payloads.calib_stats.residuals import describe_usual_noise
+from payloads.isr.gains import list_applied_gains
 from payloads.plugin import CalibPlane, Calibs, CalibsWithReplacement
 from payloads.verification.decide import VerificationTarget, verification_metrics, verify_detector
 from payloads.verification.models import Subject, Verification
@@ -106,7 +108,7 @@ class CalibVerifier:
         # A master bias, dark or flat is tested by calibrating one of its inputs. Other calibs are judged by their build's metrics.
         # A master of another program is its own only input, so it cannot be tested with one.
         if kind in calib_kind(kind).image_types and not run.info.is_master:
-            plane = CalibPlane("candidate", calib.image, calib.variance)
+            plane = CalibPlane("candidate", calib.image, calib.variance, list_applied_gains(frame))
             test_run = self._runner.run(
                 newest_raw,
                 pipeline=load_pipeline(kind),
@@ -114,6 +116,8 @@ class CalibVerifier:
                 calibs=CalibsWithReplacement(self._calibs_for(run.info), kind, plane),
                 get_excluded_amps=get_excluded_amps,
             )
+            for amp in frame.detector.amps:  # A new bias is compared with the one in use, and not with itself.
+                test_run.result.amps[amp.name].update(describe_usual_noise(frame.calibs.get("bias"), amp))
             for name, amp_metrics in test_run.result.amps.items():
                 if name in excluded_amps:
                     continue
@@ -161,7 +165,7 @@ class CalibVerifier:
             camera=info.camera,
             kind=kind,
             subject=subject,
-            exposure=info.exposure_id,
+            exposure=run.result.exposure,
             day_obs=info.day_obs,
             detector=detector,
             physical_filter=info.physical_filter if calib_kind(kind).is_per_filter else None,

@@ -6,6 +6,7 @@ day_obs: 20260713
 seed: 399
 cadence_s: 4
 stars_per_detector: 300
+with_real_sensors: true
 with_catalogue: true
 with_guiders: true
 blocks:

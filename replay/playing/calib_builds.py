@@ -62,7 +62,7 @@ class PacedCalibBuilder(CalibBuilder):
 
     async def reprocess_images(self, exposures: Collection[int]) -> None:
         """Enqueue those of some images of the sky again that came before their calibs, if the head does so."""
-        if not self._planner.has_ungrouped_exposures:
+        if not self._planner.camera.apply_late_calibs:
             return
         for summary in read_prompt_summaries(self._results, self._camera.name, exposures):
             if is_prompt_sky_batch(_get_key(summary), summary.image_type):

@@ -105,7 +105,7 @@ class NightCalibs:
         inputs = {result.detector: result.provenance.inputs for result in self._planner.results.results_of(build)}
         calibs: dict[int, CalibRecord] = {}
         for calib in self._built:
-            if build.pipeline == f"build_{calib.kind}" and calib.inputs == inputs.get(calib.detector):
+            if build.pipeline == f"build_{calib.kind}" and _list_offered_inputs(calib) == inputs.get(calib.detector):
                 calibs.setdefault(calib.detector, calib)
         return list(calibs.values())
 
@@ -145,7 +145,7 @@ class NightCalibs:
             for calib_id in job.calib_ids & last_before.keys():
                 if self._positions[job.exposure] <= self._positions[last_before[calib_id]]:
                     overtaken.add(job.exposure)
-        if self._planner.has_ungrouped_exposures:
+        if self._planner.camera.apply_late_calibs:
             overtaken -= {summary.exposure for summary in self._summaries if summary.is_sky}
         return overtaken
 
@@ -158,3 +158,8 @@ def read_built_calibs(results: ResultsStore, camera: str, exposures: Collection[
             if calib.inputs and all(exposure in exposures for exposure in calib.inputs):
                 calibs[calib.calib_id] = calib
     return sorted(calibs.values(), key=lambda calib: calib.created_at)
+
+
+def _list_offered_inputs(calib: CalibRecord) -> list[int]:
+    """Return the exposures of a calib's build, including the odd ones that it has left out."""
+    return calib.provenance.inputs if calib.provenance else calib.inputs

@@ -1,11 +1,13 @@
 # Limits for the verification of calibrations. An entry applies to exposures from its start date on, until valid_to or
 # until a newer entry for the same test replaces it. The most specific entry wins, in this order: amp, detector, CCD type,
-# camera, all cameras. A site can add a file in this format with RAPID_THRESHOLDS; it need not repeat these entries.
+# camera, all cameras. A site can add a file in this format with RAPID_THRESHOLDS; its entries precede all of these.
 #
 #   warn, error   intervals {low, high}: a value outside warn gives a warning, and one outside error fails the test
 #   required      the subjects that cannot pass if this value cannot be measured (default: master calibs)
 #   floor         for a test whose value is in standard errors: a minimum error, added in quadrature
 #   overscan      only for amps with (true) or without (false) an overscan; without one, bias drift is not corrected
+#   only_if_harmful   the test fails only for an offset of 1.5 times the noise, for noise that has changed by half, or for
+#                 a flat that differs from its master by 3 %; it warns from a third of these
 #   chance_sigma  a value must exceed a limit by more than this many standard errors to count (default 3); for N CCDs,
 #                 2 ln N is added to its square
 thresholds:
@@ -16,6 +18,7 @@ thresholds:
     warn: {low: -5, high: 5}
     error: {low: -10, high: 10}
     floor: 0.1
+    only_if_harmful: true
     reason: "The mean must be zero within its statistical error (DMTN-101 4.2). Low-frequency noise of the electronics adds about 0.1 electron to that error."
     valid_from: 1990-01-01
   - test: MEAN
@@ -33,6 +36,7 @@ thresholds:
     warn: {low: -5, high: 5}
     error: {low: -10, high: 10}
     floor: 0.5
+    only_if_harmful: true
     reason: "The mean must be zero within its statistical error (DMTN-101 5.2). Dark current follows the temperature, so half an electron between exposures is normal."
     valid_from: 1990-01-01
   - test: MEAN
@@ -52,12 +56,14 @@ thresholds:
     warn: {low: -5, high: 5}
     error: {low: -14, high: 14}
     floor: 0.5
+    only_if_harmful: true
     reason: "The bias of 51 e2v amplifiers wanders by up to 4 ADU, or 6 electrons (SITCOMTN-148). That must not fail even if the parallel overscan misses it."
     valid_from: 1990-01-01
   - test: NOISE
     kinds: [bias, dark]
     warn: {low: -0.05, high: 0.05}
     error: {low: -0.20, high: 0.10}
+    only_if_harmful: true
     reason: "The noise should be within 5 % of that expected from read noise and dark current (DMTN-101 4.3, 5.3). Too little noise fails as well, because it indicates a dead amplifier."
     valid_from: 1990-01-01
   - test: NOISE
@@ -65,31 +71,28 @@ thresholds:
     overscan: false
     warn: {low: -0.10, high: 0.20}
     error: {low: -0.30, high: 2.0}
+    only_if_harmful: true
     reason: "Small sensors glow in a corner, their pixels differ, and their dark current changes from one exposure to the next."
     valid_from: 1990-01-01
   - test: CR_NOISE
-    kinds: [bias]
-    warn: {low: -0.05, high: 0.05}
-    error: {low: -0.20, high: 0.20}
-    reason: "Once cosmic rays are masked, clipping should not change the noise (DMTN-101 4.4)."
-    valid_from: 1990-01-01
-  - test: CR_NOISE
-    kinds: [dark]
-    warn: {low: -0.05, high: 0.05}
-    reason: "This test only warns (DMTN-101 5.4). A long dark has faint tails of cosmic rays and noisy hot pixels, which do not harm the combined dark."
+    kinds: [bias, dark]
+    warn: {high: 0.05}
+    reason: "Once cosmic rays are masked, clipping should not change the noise (DMTN-101 4.4, 5.4). Heavy particle hits and hot columns make the value negative, but harm no master."
     valid_from: 1990-01-01
   - test: READ_NOISE
     kinds: [bias, dark, flat]
-    warn: {low: 0.8, high: 1.25}
-    error: {low: 0.5, high: 2.0}
+    warn: {low: 0.6, high: 1.25}
+    error: {low: 0.5, high: 1.7}
+    only_if_harmful: true
     required: [exposure, master]
-    reason: "The read noise is divided by the camera's nominal value. A factor of two indicates a dead or broken amplifier."
+    reason: "The read noise is divided by the camera's nominal value. Halved or doubled noise indicates a dead or broken amplifier, unless the master bias had it too."
     valid_from: 1990-01-01
   - test: READ_NOISE
     kinds: [bias]
     overscan: false
     warn: {low: 0.5, high: 1.25}
-    error: {low: 0.2, high: 2.0}
+    error: {low: 0.2, high: 1.7}
+    only_if_harmful: true
     required: [exposure, master]
     reason: "A nominal value from one bias includes its fixed pattern, and that of a CMOS sensor falls with the gain setting."
     valid_from: 1990-01-01
@@ -97,6 +100,7 @@ thresholds:
     kinds: [dark, flat]
     overscan: false
     warn: {low: 0.8, high: 1.25}
+    only_if_harmful: true
     required: []
     reason: "Without an overscan, the read noise is that of the biases, which have passed."
     valid_from: 1990-01-01
@@ -111,8 +115,9 @@ thresholds:
     unit: electron
     warn: {low: -3, high: 3}
     error: {low: -30, high: 30}
+    only_if_harmful: true
     required: []
-    reason: "An offset of the corner that is read first shows a drift of the electronics after a pause. It is tracked as a trend, and only a large one fails."
+    reason: "An offset of the corner that is read first shows a drift of the electronics after a pause. It is tracked as a trend, and only a large one fails. Before the first master, a steady pattern is more likely."
     valid_from: 1990-01-01
   - test: AMP_CORNER
     kinds: [dark]
@@ -133,12 +138,24 @@ thresholds:
     subjects: [master]
     overscan: true
     unit: electron
+    warn: {low: -50, high: 50}
+    error: {low: -200, high: 200}
+    reason: "The image area of many CCDs lies some tens of electrons above the overscan, and the master is there to remove that."
+    valid_from: 1990-01-01
+  - test: LEVEL
+    kinds: [bias]
+    subjects: [master]
+    physical_types: [E2V, ITL]
+    overscan: true
+    unit: electron
     warn: {low: -5, high: 5}
     error: {low: -30, high: 30}
     reason: "After the overscan is subtracted, only the structure of the bias should remain. A higher level indicates a light leak or a faulty overscan."
     valid_from: 1990-01-01
   - test: DARK_CURRENT
     kinds: [dark]
+    physical_types: [E2V, ITL]
+    overscan: true
     unit: electron/s
     warn: {low: -0.05, high: 0.3}
     error: {low: -0.5, high: 2}
@@ -147,11 +164,10 @@ thresholds:
     valid_from: 1990-01-01
   - test: DARK_CURRENT
     kinds: [dark]
-    overscan: false
     unit: electron/s
     warn: {low: -0.5, high: 2}
     error: {low: -5, high: 200}
-    reason: "Small cameras have little or no cooling, so a few electrons per second are normal. The test needs a master bias."
+    reason: "Small cameras have little or no cooling, so a few electrons per second are normal. Without an overscan, the test needs a master bias."
     valid_from: 1990-01-01
   - test: LIGHT
     kinds: [dark]
@@ -160,20 +176,21 @@ thresholds:
     unit: electron/s
     warn: {high: 0.05}
     error: {high: 0.5}
-    reason: "The value is the difference between the quartiles of the level across the sensor, beyond what dark current explains. The glow of an amplifier covers too little of the sensor to count. Rubin's cameras do not have this test."
+    reason: "The value is the difference between the quartiles of the level across the sensor, beyond what dark current explains. The glow of an amplifier covers too little of the sensor to count."
     valid_from: 1990-01-01
   - test: HOT_PIXELS
     kinds: [dark]
     subjects: [exposure]
+    physical_types: [E2V, ITL]
+    overscan: true
     warn: {high: 0.005}
     error: {high: 0.05}
     required: [exposure]
-    reason: "The value is the fraction of the amplifier's pixels above 5 electron/s. In long darks it includes cosmic rays."
+    reason: "The value is the fraction of the amplifier's pixels above 5 electron/s and five times the noise. In long darks it includes cosmic rays."
     valid_from: 1990-01-01
   - test: HOT_PIXELS
     kinds: [dark]
     subjects: [exposure]
-    overscan: false
     warn: {high: 0.05}
     error: {high: 0.5}
     required: []
@@ -185,6 +202,7 @@ thresholds:
     kinds: [flat]
     warn: {low: -0.15, high: 0.05}
     error: {low: -0.30, high: 0.10}
+    only_if_harmful: true
     reason: "The noise is compared with photon noise plus read noise (DMTN-101 10.X). The brighter-fatter effect lowers it by up to 15 % near full well, and the noise of the master flat raises it."
     valid_from: 1990-01-01
   - test: NOISE
@@ -192,6 +210,7 @@ thresholds:
     overscan: false
     warn: {low: -0.30, high: 1.0}
     error: {low: -0.70, high: 4.0}
+    only_if_harmful: true
     reason: "The gradient of the twilight sky changes between flats by more than their photon noise, which is about 0.5 %. The gain of a small camera is approximate."
     valid_from: 1990-01-01
   - test: RATIO
@@ -214,7 +233,15 @@ thresholds:
     subjects: [master]
     warn: {high: 2}
     error: {high: 5}
-    reason: "The value is the number of compact spots that are over 3 % brighter than their surroundings. Each leaves a hole in every image. A sensor may have a few such blemishes. Rubin's cameras do not have this test."
+    reason: "The value is the number of compact spots that are over 3 % brighter than their surroundings. Each leaves a hole in every image. A sensor may have a few such blemishes."
+    valid_from: 1990-01-01
+  - test: STARS
+    kinds: [flat]
+    scope: detector
+    subjects: [master]
+    physical_types: [ITL]
+    warn: {high: 100}
+    reason: "These sensors have bright spots of their own, the vampire pixels (SITCOMTN-148). The limit is assumed."
     valid_from: 1990-01-01
   - test: SATURATED
     kinds: [flat]
@@ -242,9 +269,8 @@ thresholds:
     kinds: [flat]
     subjects: [master]
     warn: {low: -0.05, high: 0.08}
-    error: {low: -0.15, high: 0.25}
     required: []
-    reason: "Gains from pairs of flats should be within 5 % of the gains in use (DMTN-101 6.1). The brighter-fatter effect raises the result for bright flats."
+    reason: "Gains from pairs of flats should be within 5 % of the gains in use (DMTN-101 6.1). The brighter-fatter effect raises the result for bright flats. The test only warns, because the flat does not depend on the gain."
     valid_from: 1990-01-01
   - test: GAIN
     kinds: [flat]
@@ -258,9 +284,8 @@ thresholds:
     kinds: [flat]
     scope: detector
     subjects: [master]
-    warn: {high: 0.05}
-    error: {high: 0.30}
-    reason: "The relative scatter of the input exposures' levels shows an unstable lamp. One unlit exposure among ten gives 0.33."
+    warn: {high: 0.30}
+    reason: "The relative scatter of the input exposures' levels shows an unstable lamp or fading twilight. It does little harm, because each flat is scaled by its level."
     valid_from: 1990-01-01
 
   # All master calibs that are made by combining images
@@ -269,7 +294,7 @@ thresholds:
     scope: detector
     subjects: [master]
     unit: electron
-    warn: {high: 2}
+    warn: {high: 5}
     error: {high: 20}
     reason: "Differences between the input exposures' levels indicate a light leak or a detector that is warming up."
     valid_from: 1990-01-01
@@ -284,17 +309,16 @@ thresholds:
     reason: "Without an overscan, the inputs' levels follow the temperature."
     valid_from: 1990-01-01
   - test: INPUT_SCATTER
-    kinds: [bias, dark, flat]
+    kinds: [bias, dark]
     subjects: [master]
     warn: {low: -0.3, high: 0.15}
-    error: {low: -0.7, high: 0.5}
+    error: {low: -0.7, high: 1.0}
     required: []
     reason: "The pixel scatter between input exposures is compared with the expected noise. An excess means that the inputs differ; a deficit means that they have no noise."
     valid_from: 1990-01-01
   - test: INPUT_SCATTER
     kinds: [flat]
     subjects: [master]
-    overscan: false
     warn: {low: -0.3, high: 1.0}
     error: {low: -0.7, high: 4.0}
     required: []
@@ -321,8 +345,8 @@ thresholds:
     scope: detector
     subjects: [master]
     warn: {high: 0.02}
-    error: {high: 0.10}
-    reason: "The value is the fraction of input pixels that were clipped. Noise gives 0.3 %; 10 % means that one exposure differs from the others."
+    error: {high: 0.25}
+    reason: "The value is the fraction of input pixels that were clipped. Noise gives 0.3 %. A quarter means that the exposures disagree, although odd ones were left out."
     valid_from: 1990-01-01
 
   # Gains and photon transfer
@@ -428,9 +452,8 @@ thresholds:
     valid_from: 1990-01-01
   - test: OUTLIERS
     kinds: [defects]
-    warn: {high: 0.0001}
-    error: {high: 0.001}
-    reason: "The value is the fraction of unmasked pixels that exceed the defect threshold in a dark or a flat."
+    warn: {high: 0.001}
+    reason: "The value is the fraction of unmasked pixels that exceed half of the defect threshold, apart from the CCD's dim edges. The test only warns, because the dark and the flat correct them."
     valid_from: 1990-01-01
   - test: FRACTION
     kinds: [defects]

@@ -145,8 +145,8 @@ FORMER_NAMES = {
     "rapid.publish.rubintv.decide": {"row_of": "make_row"},
     "rapid.stores.calibs.store": {
         "CalibFacts": "CalibMetadata",
-        "InForce": "rapid.stores.calibs.chooser:ValidCalibs",
-        "ValidCalibs": "rapid.stores.calibs.chooser:ValidCalibs",
+        "InForce": "rapid.stores.results.registry:CalibCandidates",
+        "ValidCalibs": "rapid.stores.results.registry:CalibCandidates",
         "calib_key": "rapid.definitions.exposure.calib_keys:calib_key",
         "Verified": "VerificationOutcome",
         "calib_id_of": "make_calib_id",

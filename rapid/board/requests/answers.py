@@ -45,13 +45,15 @@ class CalibAnswer(RequestModel):
     kind: str
     inputs: tuple[int, ...]
     calib_ids: dict[str, str] = Field(default_factory=dict, description="By detector.")
-    passed: bool
+    passed: bool = Field(description="Whether every CCD has got a certified calib, apart from excluded and dead ones.")
     outcome: str = Field(default="", description="Outcome of the verification: pass, warn, not_measured or fail.")
     states: dict[str, str] = Field(default_factory=dict, description="State by detector: certified or rejected.")
     n_amps: int = Field(description="Number of tested amps.")
     failing_amps: dict[str, tuple[str, ...]] = Field(default_factory=dict, description="By detector.")
     failures: tuple[AmpTest, ...] = Field(default=(), description="The first 200 failed tests.")
-    not_tested: dict[str, str] = Field(default_factory=dict, description="Reasons by detector without a test.")
+    not_tested: dict[str, str] = Field(
+        default_factory=dict, description="Reasons by detector without a test or a confirmation."
+    )
 
 
 class RedoAnswer(RequestModel):

@@ -16,11 +16,8 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError, RapidError
 from rapid.stores.calibs.replace import withdraw
-from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult
+from rapid.stores.results.models import POLICY, CalibRecord, CalibState, DetectorResult
 from rapid.stores.results.store import ResultsStore
-
-VERIFICATION_PREFIX = "verification:"
-"""Prefix of the reason with which the verification rejects a new calib."""
 
 
 class CalibRefusedError(RapidError):
@@ -61,7 +58,7 @@ def certify_calibs(
         if record.state is CalibState.CERTIFIED:
             continue
         if _has_passed(record):
-            if not reason.strip() and not record.state_reason.startswith(VERIFICATION_PREFIX):
+            if not reason.strip() and results.calib_events(camera, record.calib_id)[-1].author != POLICY:
                 # A user marked it as bad, so a wildcard must not certify it by accident.
                 raise CalibRefusedError(
                     record.calib_id,
@@ -173,7 +170,7 @@ def read_build_result(results: ResultsStore, record: CalibRecord) -> DetectorRes
     NotFoundError
         Raised if there is none, for example for an imported calib.
     """
-    for exposure in sorted(record.inputs, reverse=True):
+    for exposure in [record.build_exposure] if record.build_exposure else sorted(record.inputs, reverse=True):
         for result in results.results(
             exposure, camera=record.camera, pipeline=f"build_{record.kind}", detector=record.detector
         ):

@@ -26,9 +26,9 @@ def make_calib_answer(
     Parameters
     ----------
     not_built
-        Detectors whose build failed, with the reason.
+        Detectors that should have got a calib but have none, with the reason.
     unusable
-        Detectors without usable inputs; they do not count as failures.
+        Detectors that are excluded or known to be dead; they do not count as failures.
     """
     failures: list[AmpTest] = []
     failing_amps: dict[str, dict[str, None]] = {}
@@ -50,6 +50,9 @@ def make_calib_answer(
         n_amps += len(verification.amps)
         if verification.outcome is Outcome.NOT_MEASURED:
             not_tested[name] = f"not measured: {', '.join(verification.not_measured[:10]) or 'it has no tests'}"
+        if change := result.metrics.get("calib_change"):
+            not_tested[name] = f"not confirmed yet: {change}"
+            outcomes.append(Outcome.NOT_MEASURED)
         for test in verification.results():
             if test.outcome is Outcome.FAIL:
                 # "DET" stands for a test of the whole detector.

@@ -220,6 +220,16 @@ class Camera(FrozenModel):
         exclude_if=lambda replaces: not replaces,
         description="Whether a newer master that is built here replaces a calib that was imported from a Butler.",
     )
+    has_calibration_groups: bool = Field(
+        default=False,
+        exclude_if=lambda has_groups: not has_groups,
+        description="Whether scripts give each calibration series a GROUPID. Otherwise, a series is found by its times.",
+    )
+    apply_late_calibs: bool = Field(
+        default=True,
+        exclude_if=bool,
+        description="Whether a calib also serves earlier exposures, which are then processed again without a request.",
+    )
     purposes: tuple[PurposeRule, ...] = Field(
         default=(), exclude_if=lambda rules: not rules, description="Rules that precede the packaged table of purposes."
     )

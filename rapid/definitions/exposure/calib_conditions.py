@@ -1,6 +1,6 @@
 """The conditions under which the exposures of a master bias, dark or flat were taken.
 
-`rapid.stores.calibs.decide` compares them with those of an exposure. The calibs of Rubin's cameras have none: they are
+`rapid.stores.calibs.decide` compares them with those of an exposure. Calibs from a Butler repository have none: they are
 chosen only by their key and their validity.
 """
 
@@ -41,6 +41,9 @@ class CalibConditions(Model):
     optics: Optics | None = None
     includes_bias: bool = Field(default=False, description="Whether it is a dark from which no offset was subtracted.")
     is_imported: bool = Field(default=False, description="Whether another program has combined its exposures.")
+    mixes_times: bool = Field(
+        default=False, description="Whether it is a dark for all exposure times. Its `dark_time_s` is then the longest."
+    )
 
     @classmethod
     def of(cls, exposure: ExposureInfo | StoredMetadata) -> "CalibConditions":
@@ -67,7 +70,7 @@ class CalibConditions(Model):
         ['[gain200]', '120s -10C [gain200]', 'R']
         """
         label = (self.physical_filter or "") if kind == "flat" else ""
-        if kind == "dark":
+        if kind == "dark" and not self.mixes_times:
             time_s = self.dark_time_s or 0.0
             label = f"{round(time_s, 0 if time_s >= 10 else 2):g}s"
             if self.temperature_c is not None:

@@ -6,8 +6,11 @@ or raises a specific error.
 
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.readout_modes import camera_in_mode
+from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.detector_files import find_detector_hdus, split_uri
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
+from rapid.definitions.exposure.mistyped_flats import is_named_as_flat, retype_flat
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.translate import translate
@@ -52,6 +55,8 @@ def read_info(
     )
     if not images:
         raise CorruptRawError(f"no image among {pluralize(len(structure.hdus), 'HDU')}", n_hdus=len(structure.hdus))
+    if is_named_as_flat(info, split_uri(uri)[0]):
+        info = retype_flat(info, structure, camera_in_mode(camera or load_camera(info.camera), info.readout_mode))
     return info, structure
 
 

@@ -12,7 +12,6 @@ from rapid.board.dispatch.models import PROMPT, BatchKey, BatchSpec
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.calib_keys import calib_key
-from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.masters import BIAS_ALREADY_SUBTRACTED
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import Pipeline
@@ -34,7 +33,7 @@ class BuildInputs:
     Attributes
     ----------
     raws
-        URI of the newest exposure's raw, for each detector that has enough usable exposures.
+        URI of the newest usable raw of each detector that has enough usable exposures.
     unusable_reasons
         Reason why each of the other detectors has no calib.
     usable_exposures
@@ -85,9 +84,8 @@ def find_build_inputs(
     min_inputs
         Minimum number of usable exposures. The default depends on the kind of calib.
     """
-    newest = results.results(exposure_ids[-1], camera=camera.name)
-    raws = {result.detector: result.provenance.raw for result in newest if not result.pipeline.startswith("build_")}
     excluded = _find_exclusions(results, camera, exposure_ids)
+    raws = _find_newest_raws(results, camera, exposure_ids, excluded)
     candidates = raws.keys() | excluded.keys()
     selected = {
         detector
@@ -98,18 +96,28 @@ def find_build_inputs(
     unusable_reasons = {
         detector: reason
         for detector in sorted(selected)
-        if (
-            reason := explain_unusable(
-                exposure_ids, excluded.get(detector, {}), min_inputs=n_required, has_newest_exposure=detector in raws
-            )
-        )
+        if (reason := explain_unusable(exposure_ids, excluded.get(detector, {}), min_inputs=n_required))
     }
-    usable_detectors = sorted(selected - unusable_reasons.keys())
+    usable_detectors = sorted((selected & raws.keys()) - unusable_reasons.keys())
     usable_exposures = {
         detector: tuple(exposure for exposure in exposure_ids if exposure not in excluded.get(detector, {}))
         for detector in usable_detectors
     }
     return BuildInputs({detector: raws[detector] for detector in usable_detectors}, unusable_reasons, usable_exposures)
+
+
+def _find_newest_raws(
+    results: ResultsStore, camera: Camera, exposure_ids: tuple[int, ...], excluded: Mapping[int, Mapping[int, str]]
+) -> dict[int, str]:
+    """Return the raw of the last exposure for each detector, or else that of its newest usable one."""
+    *earlier_ids, last_id = exposure_ids
+    newest = results.results(last_id, camera=camera.name)
+    raws = {result.detector: result.provenance.raw for result in newest if not result.pipeline.startswith("build_")}
+    for detector in excluded.keys() - raws.keys():
+        for exposure in [one for one in earlier_ids if one not in excluded[detector]][-1:]:
+            for result in results.results(exposure, camera=camera.name, detector=detector)[:1]:
+                raws[detector] = result.provenance.raw
+    return raws
 
 
 def find_sequence_inputs(results: ResultsStore, camera: Camera, sequence: CalibSequence) -> BuildInputs:
@@ -150,24 +158,20 @@ def _supersedes(chosen: CalibRecord, applied: CalibRecord) -> bool:
 def find_blocking_reason(results: ResultsStore, camera: Camera, sequence: CalibSequence) -> str | None:
     """Return why a calib cannot be built yet; None if it can.
 
-    Without overscan, only a master bias or a dark that includes it can remove the ADC's offset from flats. Darks can
-    keep theirs, if their conditions are recorded.
+    Without overscan, only a master bias or a dark that includes it can remove the ADC's offset from flats. Darks keep
+    theirs.
     """
-    blocked_kinds = {"dark", "flat"} if has_rubin_headers(camera) else {"flat"}
-    if (
-        sequence.kind not in blocked_kinds
-        or sequence.is_master
-        or all(amp.has_overscan for amp in camera.detectors[0].amps)
-    ):
+    if sequence.kind != "flat" or sequence.is_master or all(amp.has_overscan for amp in camera.detectors[0].amps):
         return None
     metadata, chooser = _read_metadata(results, camera.name, sequence.exposure_ids[-1]), CalibChooser(results)
     for detector in camera.detectors:
         bias, dark = (chooser.choose(camera.name, detector.id, metadata, kind) for kind in ("bias", "dark"))
         if bias is not None or (dark is not None and dark.conditions is not None and dark.conditions.includes_bias):
             return None
-    exposures = "biases" if has_rubin_headers(camera) else "biases or flat darks"
     key = calib_key("bias", metadata)
-    return f"it needs a bias, because the camera has no overscan: take three or more {exposures} {key}".rstrip()
+    return (
+        f"it needs a bias, because the camera has no overscan: take three or more biases or flat darks {key}".rstrip()
+    )
 
 
 def used_current_calibs(results: ResultsStore, build_result: DetectorResult) -> bool:
@@ -176,9 +180,7 @@ def used_current_calibs(results: ResultsStore, build_result: DetectorResult) -> 
     return {record.kind: record.calib_id for record in records}.items() <= build_result.provenance.calibs.items()
 
 
-def explain_unusable(
-    exposure_ids: tuple[int, ...], excluded: Mapping[int, str], *, min_inputs: int, has_newest_exposure: bool
-) -> str | None:
+def explain_unusable(exposure_ids: tuple[int, ...], excluded: Mapping[int, str], *, min_inputs: int) -> str | None:
     """Return the reason why no calib can be built from a detector's exposures, or None.
 
     Parameters
@@ -187,14 +189,12 @@ def explain_unusable(
         Excluded exposures, with the reason.
     min_inputs
         Minimum number of exposures.
-    has_newest_exposure
-        Whether the detector has a result for the newest exposure. A build's job is enqueued with that exposure's raw.
 
     Examples
     --------
-    >>> explain_unusable((1, 2), {1: "off", 2: "off"}, min_inputs=2, has_newest_exposure=False)
+    >>> explain_unusable((1, 2), {1: "off", 2: "off"}, min_inputs=2)
     'no usable input: off'
-    >>> explain_unusable((1, 2, 3), {1: "light", 3: "light"}, min_inputs=2, has_newest_exposure=True)
+    >>> explain_unusable((1, 2, 3), {1: "light", 3: "light"}, min_inputs=2)
     'no usable input: 1 of 3 exposures is left, 2 are needed; 1, 3: light'
     """
     reasons: dict[str, list[int]] = {}
@@ -210,9 +210,6 @@ def explain_unusable(
             f"{n_left} of {len(exposure_ids)} exposures {'is' if n_left == 1 else 'are'} left, {min_inputs} are needed"
         )
         return f"{NO_USABLE_INPUT}: {count_text}; {details}"[:300]
-    if not has_newest_exposure:
-        reason = f"{NO_USABLE_INPUT} in the newest exposure; {details or exposure_ids[-1]}; build it from the others"
-        return reason[:300]
     return None
 
 
@@ -242,6 +239,7 @@ def _list_applied_kinds(pipeline: str) -> list[str]:
 def _find_exclusions(results: ResultsStore, camera: Camera, exposure_ids: tuple[int, ...]) -> dict[int, dict[int, str]]:
     """Return the exposures excluded from builds, with the reason, by detector."""
     excluded: dict[int, dict[int, str]] = {}
+    expected_by_exposure: dict[int, set[int]] = {}
     exclusions, bad_exposures = ExclusionStore(results.engine), BadExposureStore(results.engine)
     for exposure in exposure_ids:
         summaries = [
@@ -259,6 +257,13 @@ def _find_exclusions(results: ResultsStore, camera: Camera, exposure_ids: tuple[
         expected = {detector for entry in summaries for detector in entry.detectors}
         for detector in sorted(reasons.keys() & expected):
             excluded.setdefault(detector, {})[exposure] = reasons[detector]
+        if expected:
+            expected_by_exposure[exposure] = expected
+
+    in_any_exposure = set[int]().union(*expected_by_exposure.values())
+    for exposure, expected in expected_by_exposure.items():
+        for detector in in_any_exposure - expected:
+            excluded.setdefault(detector, {})[exposure] = "the detector was not read out"
     return excluded
 
 

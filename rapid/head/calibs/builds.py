@@ -47,6 +47,8 @@ class CalibBuilder(LeaderService):
         self._days_with_open_sequence: set[int] = set()
         self._rebuilt: set[tuple[str, int, frozenset[str]]] = set()
         """Builds that were repeated because an input calib came late, as (kind, last exposure id, late calib ids)."""
+        self._requested: set[tuple[str, int]] = set()
+        """Builds whose place a requested one has taken."""
         self._late_calib_reprocessor = LateCalibReprocessor(context.batches, context.registry)
 
     @classmethod
@@ -60,7 +62,7 @@ class CalibBuilder(LeaderService):
             nights = await asyncio.to_thread(self._results.nights, self._camera.name)
             if nights:
                 await self._enqueue_due_builds(nights[0][0])
-            if nights and self._planner.has_ungrouped_exposures:
+            if nights and self._camera.apply_late_calibs:
                 self._late_calib_reprocessor.check_from(nights[:2][-1][0])
             while True:
                 await self._handle_summaries(await follower.read(self._next_check_delay_s()))
@@ -70,7 +72,7 @@ class CalibBuilder(LeaderService):
         # Any exposure can end a sequence of unknown length.
         days_to_check |= {day for day in map(_get_day_obs, events) if day in self._days_with_open_sequence}
         if build_days := [
-            _get_day_obs(event) for event in events if self._planner.has_ungrouped_exposures and _is_build_event(event)
+            _get_day_obs(event) for event in events if self._camera.apply_late_calibs and _is_build_event(event)
         ]:
             # The builds of other nights may be waiting for this calib, or may have had to do without it.
             days_to_check |= {day for day in self._next_check_s if day > min(build_days)}
@@ -81,7 +83,7 @@ class CalibBuilder(LeaderService):
             days_to_check | {day for day, at_s in self._next_check_s.items() if at_s < time.monotonic()}
         ):
             await self._enqueue_due_builds(day_obs)
-        if self._planner.has_ungrouped_exposures:
+        if self._camera.apply_late_calibs:
             self._late_calib_reprocessor.record_events(events)
             # Wait until no build is pending, so that an image is reprocessed once and not after each of the bias,
             # dark and flat builds.
@@ -120,6 +122,8 @@ class CalibBuilder(LeaderService):
             key = make_build_key(sequence)
             if key in summary_by_key or await self._job_queue.state(key) is not None:
                 is_finished_by_build[sequence.key] = key in summary_by_key and key not in awaited_keys
+            elif sequence.is_complete and await self._is_built_on_request(sequence):
+                is_finished_by_build[sequence.key] = True
         exposures_without_summary = find_exposures_without_summary(
             day_obs, await self._job_queue.recent(MAX_RECENT), summaries
         )
@@ -150,6 +154,11 @@ class CalibBuilder(LeaderService):
         if not is_night_done:
             waits_s.append(EVENT_READ_TIMEOUT_S)
         self._next_check_s[day_obs] = time.monotonic() + min(waits_s, default=math.inf)
+
+    async def _is_built_on_request(self, sequence: CalibSequence) -> bool:
+        if sequence.key not in self._requested and await asyncio.to_thread(self._planner.is_built_on_request, sequence):
+            self._requested.add(sequence.key)
+        return sequence.key in self._requested
 
     async def _rebuild_with_late_calibs(self, sequence: CalibSequence) -> bool:
         """Repeat a build if a calib that it needs was created only afterwards; return whether a repeat was needed."""

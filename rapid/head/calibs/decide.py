@@ -9,7 +9,7 @@ from payloads.measured import as_finite_float
 from rapid.definitions.calib_kinds import calib_kind, kinds_built_after
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import ImageType
-from rapid.head.calibs.open_sequences import drop_failed, find_end_time, find_longest_interval
+from rapid.head.calibs.open_sequences import find_end_time, find_longest_interval
 from rapid.stores.results.models import ExposureSummary
 
 SEQUENCE_TYPES = frozenset({ImageType.BIAS.value, ImageType.DARK.value, ImageType.FLAT.value, ImageType.SPOT.value})
@@ -143,7 +143,6 @@ def _describe_builds(
             members, is_followed=is_followed, now=now, pause=SCRIPT_PAUSE + find_longest_interval(members)
         )
         is_over = ends_at <= now
-        members = drop_failed(members) if first.image_type in kinds else members
     else:
         is_over = False
 
@@ -156,19 +155,6 @@ def _describe_builds(
         ends_at=ends_at,
     )
     return [replace(sequence, kind=kind) for kind in kinds]
-
-
-def _find_start_of_flats(summaries: Iterable[ExposureSummary], last: ExposureSummary) -> datetime | None:
-    """Return the start of the unbroken run of flats that leads up to an exposure.
-
-    Gains that are valid from then on make the head build those master flats again. A master flat that was built with other
-    gains would leave steps between the amplifiers.
-    """
-    flats = {summary.exposure: summary for summary in summaries if summary.pipeline == ImageType.FLAT.value}
-    first = last
-    while first.exposure - 1 in flats:
-        first = flats[first.exposure - 1]
-    return first.metadata.begin
 
 
 def find_grouped_sequences(
@@ -195,11 +181,9 @@ def find_grouped_sequences(
     sequences: list[CalibSequence] = []
     for members in _group_sequences(summaries):
         is_followed = members[-1].exposure + 1 in graded_ids
-        builds = _describe_builds(members, is_followed=is_followed, now=now, timed_out_exposures=timed_out_exposures)
-        if members[0].purpose is Purpose.TRANSFER_CURVE:
-            valid_from = _find_start_of_flats(summaries, members[0])
-            builds = [replace(build, valid_from=valid_from) for build in builds]
-        sequences += builds
+        sequences += _describe_builds(
+            members, is_followed=is_followed, now=now, timed_out_exposures=timed_out_exposures
+        )
     darks = [group for group in sequences if group.kind == "dark" and group.is_complete]
     if darks:
         dark = max(darks, key=lambda group: group.exposure_ids[-1])

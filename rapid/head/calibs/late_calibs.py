@@ -15,6 +15,7 @@ from rapid.base.runtime.lru_cache import LruCache
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
+from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.refused_calibs import read_refused_calibs
@@ -25,8 +26,6 @@ from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.results.models import UNSETTLED, CalibRecord, CalibState, DetectorResult
 
 log = structlog.get_logger()
-
-CHECKED_CALIB_KINDS = ("bias", "dark", "flat")
 
 MAX_ACTIVE_BATCHES = 20
 """Maximum number of reprocessed batches in the job queue at a time."""
@@ -141,8 +140,10 @@ class LateCalibReprocessor:
         for result in stored_batch.results.values():
             info = stored_batch.summary.info if stored_batch.summary else {"physical_filter": result.physical_filter}
             metadata, refused = StoredMetadata({**info, "begin": result.begin}), read_refused_calibs(result.metrics)
-            for kind in CHECKED_CALIB_KINDS:
-                record = self._chooser.choose(self._camera.name, result.detector, metadata, kind, refused=refused)
+            for kind in COMPARED_KINDS:
+                need = self._camera.name, result.detector, metadata, kind
+                contest = self._chooser.find_contest(*need, refused=refused)  # The image can decide on dawn's flats.
+                record = contest[0] if contest else self._chooser.choose(*need, refused=refused)
                 if record is not None and self._is_late(record, result):
                     late_calibs_by_detector.setdefault(result.detector, set()).add(record.calib_id)
         return late_calibs_by_detector

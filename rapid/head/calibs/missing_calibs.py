@@ -37,7 +37,7 @@ def explain_missing_calibs(results: ResultsStore, camera: Camera, *, now: dateti
         The current time [UTC].
     """
     nights = results.nights(camera.name)
-    if camera.headers.preset == "rubin" or not nights:
+    if camera.has_calibration_groups or not nights:
         return []
     summaries = results.summaries(camera.name, day_obs=nights[0][0], limit=None)
     sequences = find_ungrouped_sequences(summaries, now=now)

@@ -1,4 +1,4 @@
-"""Decide when a calibration sequence of unknown length is over, and which of its exposures are used. Pure functions."""
+"""Decide when a calibration sequence of unknown length is over. Pure functions."""
 
 from collections.abc import Sequence
 from datetime import UTC, datetime, timedelta
@@ -8,9 +8,6 @@ from rapid.stores.results.models import ExposureSummary
 
 SETTLING_TIME = timedelta(seconds=8)
 """Time after the last result of a sequence during which further results are awaited."""
-
-MIN_PASSED_EXPOSURES = 3
-"""Minimum number of exposures that must remain if failed ones are left out."""
 
 
 def find_end_time(
@@ -48,13 +45,3 @@ def find_longest_interval(sequence: Sequence[ExposureSummary]) -> timedelta:
 def get_exposure_time(summary: ExposureSummary) -> timedelta:
     """Return the exposure time; zero if it is unknown."""
     return timedelta(seconds=summary.metadata.exposure_time_s or 0.0)
-
-
-def drop_failed(sequence: list[ExposureSummary]) -> list[ExposureSummary]:
-    """Return the exposures that passed their verification, so that a flat without light cannot spoil the master.
-
-    Verification compares an exposure with the certified calib. If most exposures fail, that calib is more likely out of
-    date than they are bad, so all are returned.
-    """
-    passed = [summary for summary in sequence if summary.metrics.get("verify_outcome") != "fail"]
-    return passed if len(passed) >= MIN_PASSED_EXPOSURES and 2 * len(passed) > len(sequence) else sequence

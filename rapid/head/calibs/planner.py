@@ -11,6 +11,7 @@ from datetime import datetime
 from rapid.board.dispatch.models import PROMPT, BatchKey, BatchSpec, Priority
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.head.calibs.build_inputs import find_blocking_reason, find_sequence_inputs
@@ -33,11 +34,6 @@ class BuildPlanner:
     camera: Camera
     pipelines: PipelineRegistry
 
-    @property
-    def has_ungrouped_exposures(self) -> bool:
-        """Whether calibration exposures may lack a GROUPID header. Rubin's observing scripts always set it."""
-        return self.camera.headers.preset != "rubin"
-
     def find_sequences(
         self, summaries: Sequence[ExposureSummary], *, now: datetime, timed_out_exposures: Collection[int] = ()
     ) -> list[CalibSequence]:
@@ -48,13 +44,23 @@ class BuildPlanner:
         timed_out_exposures
             Exposures whose missing detectors are no longer awaited.
         """
-        if not self.has_ungrouped_exposures:
+        if self.camera.has_calibration_groups:
             return find_grouped_sequences(summaries, now=now, timed_out_exposures=timed_out_exposures)
         announced = list(filter(has_announced_size, summaries))
         sequences = find_grouped_sequences(announced, now=now, timed_out_exposures=timed_out_exposures)
         return sequences + find_ungrouped_sequences(
             summaries, now=now, timed_out_exposures=timed_out_exposures, day_start_offset=self.camera.night_turn
         )
+
+    def is_built_on_request(self, sequence: CalibSequence) -> bool:
+        """Return whether a request has built a calib from the sequence for every detector, so that no other is needed."""
+        night = exposure_id_to_day_obs(sequence.exposure_ids[-1])
+        built = {
+            record.detector
+            for record in self.results.calibs(self.camera.name, kind=sequence.kind, near_night=night)
+            if record.is_requested and not set(record.inputs).isdisjoint(sequence.exposure_ids)
+        }
+        return bool(built) and built.issuperset(find_sequence_inputs(self.results, self.camera, sequence).raws)
 
     def plan_build(self, sequence: CalibSequence) -> BatchSpec | None:
         """Return the batch that builds a sequence's calib, or None if the build is not possible yet.

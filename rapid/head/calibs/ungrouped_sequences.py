@@ -22,7 +22,7 @@ from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.head.calibs.decide import CalibSequence, has_announced_size
-from rapid.head.calibs.open_sequences import drop_failed, find_end_time, get_exposure_time
+from rapid.head.calibs.open_sequences import find_end_time, get_exposure_time
 from rapid.stores.results.models import ExposureSummary
 
 CALIBRATION_IMAGE_TYPES = frozenset({ImageType.BIAS.value, ImageType.DARK.value, ImageType.FLAT.value})
@@ -191,7 +191,10 @@ def _select_inputs(sequence: list[ExposureSummary]) -> list[ExposureSummary]:
     """Return the exposures from which a sequence's calib is built; none if there are too few."""
     if sequence[0].metadata.is_master:
         return sequence
-    selected = drop_failed(sequence)
+    # A session can include test exposures, and a spoiled series with its repetition. If hardly any exposure passes, the
+    # camera may have changed, and the admission of their master decides.
+    passed = [summary for summary in sequence if summary.metrics.get("verify_outcome") != "fail"]
+    selected = passed if len(passed) >= MIN_UNGROUPED_EXPOSURES else sequence
     if sequence[0].image_type == ImageType.FLAT.value:
         selected = _select_similar_levels(selected)
     return selected if len(selected) >= MIN_UNGROUPED_EXPOSURES else []

@@ -1,14 +1,17 @@
 """Build a calib for a request, in a batch that follows the processing of its exposures.
 
 The build is the same kind of job as the automatic build after a calibration sequence (`rapid.head.calibs.builds`), and
-the same batch if the exposures are the same. The job also verifies the calib (`rapid.worker.verify`), and
+the same batch if the exposures are the same. Otherwise its calib takes the place of the automatic one.
+The job also verifies the calib (`rapid.worker.verify`), and
 `rapid.board.requests.verify` reads the outcome.
 """
 
 import asyncio
+from collections.abc import Sequence
 
 from rapid.board.dispatch.models import BatchKey
 from rapid.board.requests.models import PROMPT, RequestRecord
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.head.calibs.build_inputs import BuildInputs, find_build_inputs, used_current_calibs
@@ -92,3 +95,26 @@ async def begin_build(
     )
     await context.batches.enqueue(batch.spec)
     return batch
+
+
+def list_missing_detectors(
+    build: RequestBatch, exposures: Sequence[RequestBatch], camera: Camera
+) -> tuple[dict[str, str], dict[str, str]]:
+    """Return why requested detectors have no calib, by name: those that are missed, and the excluded or dead ones."""
+    reasons: dict[int, str] = {}
+    waived_ids = set(camera.known_dead_ids)
+    for batch in exposures:
+        lacking = batch.detectors_without_raw | batch.unfinished_reasons
+        reasons |= {
+            detector: reason for detector, reason in lacking.items() if detector not in build.requested_detectors
+        }
+        waived_ids |= batch.excluded.keys()
+    reasons |= build.excluded | build.unfinished_reasons
+    waived_ids -= build.unfinished_reasons.keys()
+
+    missing: dict[str, str] = {}
+    waived: dict[str, str] = {}
+    for detector in camera.detectors:
+        if detector.id in reasons and detector.purpose is not DetectorPurpose.GUIDER:
+            (waived if detector.id in waived_ids else missing)[detector.name] = reasons[detector.id]
+    return missing, waived

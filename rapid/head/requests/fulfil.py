@@ -16,7 +16,7 @@ from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.errors import RapidError
 from rapid.head.requests.batches import BatchStage, RequestBatch, make_exposure_answers
-from rapid.head.requests.build_calib import begin_build
+from rapid.head.requests.build_calib import begin_build, list_missing_detectors
 from rapid.head.requests.find_exposures import MemberTracker
 from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.process_exposures import RAWS_TIMEOUT_MS, ExposureProcessor
@@ -244,13 +244,13 @@ class ExposureRequestHandler(RequestHandler):
         if combine is Combine.BUILD_GAINS:
             self._combined["gains"] = extract_gains(build_results)
             return True
-        by_id = self._context.camera.by_id
+        missing, waived = list_missing_detectors(build, self._list_batches(BatchStage.PROCESS), self._context.camera)
         self._combined["calib"] = make_calib_answer(
             combine.builds,
             inputs=exposure_ids,
             built=build_results,
-            not_built={by_id[detector].name: reason for detector, reason in build.unfinished_reasons.items()},
-            unusable={by_id[detector].name: reason for detector, reason in sorted(build.excluded.items())},
+            not_built=missing,
+            unusable=waived,
         )
         return True
 

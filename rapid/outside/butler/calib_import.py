@@ -1,19 +1,19 @@
 """Copy the calibs that the observatory has certified in a Butler repository into our store, once or continually."""
 
-from collections.abc import Callable, Sequence
-from datetime import datetime
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from datetime import datetime, timedelta
 from typing import Any
 
 import structlog
 
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, RapidError
-from rapid.outside.butler.certified_calibs import KINDS, CertifiedCalib, find_certified, read_image
+from rapid.outside.butler.certified_calibs import KINDS, CertifiedCalib, list_certified, read_image, select_certified
 from rapid.outside.butler.lazy_import import close_butler
 from rapid.outside.butler.repository import open_reader
 from rapid.stores.calibs.store import CalibStore
-from rapid.stores.results.models import CalibRecord, CalibState
-from rapid.stores.results.registry import IMPORT_NOTE
+from rapid.stores.results.models import IMPORT_NOTE, CalibRecord, CalibState
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -23,23 +23,41 @@ AUTHOR = "butler"
 
 NO_LONGER_CERTIFIED = "the Butler repository no longer selects it"
 
+LOOKAHEAD = timedelta(hours=6)
+"""Time before its validity at which a calib is imported. The files of a focal plane take long to copy."""
+
+_RecordsByNote = Mapping[str, Sequence[CalibRecord]]
+
 
 def _make_note(calib: CertifiedCalib) -> str:
     return f"{IMPORT_NOTE}{calib.ref.run}, dataset {calib.ref.id}"
 
 
-def import_calib(butler: Any, calib: CertifiedCalib, store: CalibStore, *, camera: str, author: str) -> CalibRecord:
+def import_calib(
+    butler: Any, calib: CertifiedCalib, store: CalibStore, results: ResultsStore, *, camera: Camera, author: str
+) -> CalibRecord:
     """Store and certify a calib without tests. The errors are those of `read_image` and `CalibStore.certify`."""
-    return store.certify(
+    record = store.certify(
         kind=calib.kind,
-        camera=camera,
+        camera=camera.name,
         detector=calib.detector.id,
-        image=read_image(butler, calib),
+        image=read_image(butler, calib, camera),
         physical_filter=calib.physical_filter,
         valid_from=calib.valid_from,
         valid_to=calib.valid_to,
         certified_by=author,
         note=_make_note(calib),
+    )
+    return _follow_end(results, record, calib, author=author)
+
+
+def _follow_end(results: ResultsStore, record: CalibRecord, calib: CertifiedCalib, *, author: str) -> CalibRecord:
+    """Give an imported calib the end of validity that it has in the repository now. Its state stays."""
+    if record.valid_to == calib.valid_to:
+        return record
+    changes = {"valid_to": calib.valid_to}
+    return results.change_calib(
+        record.camera, record.calib_id, lambda old: old.model_copy(update=changes), author=author
     )
 
 
@@ -61,40 +79,71 @@ class CalibFollower:
         """The datasets that do not fit the camera. They are not downloaded again."""
 
     def update(self, now: datetime, *, may_continue: Callable[[], bool] = lambda: True) -> list[str]:
-        """Take up the calibs that are valid at a time [TAI], and return the ids of those that this has changed.
+        """Take up the calibs that are valid at a time [TAI] or soon after, and return the ids of those that this has changed.
 
         Only new datasets are downloaded. The errors of the Butler and of the results store are passed on.
         """
         records = self._results.calibs(self._camera.name, state=None)
-        imported = [record for record in records if record.note.startswith(IMPORT_NOTE) and record.retired_at is None]
-        by_source = {(record.note, record.valid_from): record for record in imported}
+        imported = [record for record in records if record.is_from_observatory and record.retired_at is None]
+        known: dict[str, list[CalibRecord]] = {}
+        for record in imported:
+            known.setdefault(record.note, []).append(record)
 
-        current: list[CalibRecord] = []
+        selections: dict[datetime, tuple[list[CertifiedCalib], list[CalibRecord]]] = {}
         butler = open_reader(self._repository)
         try:
-            certified = find_certified(butler, self._collection, self._camera, kinds=KINDS, at=now)
-            for calib in certified:
-                if not may_continue():
-                    return []
-                known = by_source.get((_make_note(calib), calib.valid_from.replace(microsecond=0)))
-                if record := known or self._import(butler, calib):
-                    current.append(record)
+            certified = list_certified(butler, self._collection, self._camera, kinds=KINDS)
+            changed = self._follow_ends(certified, known)
+            for moment in _list_changes([*certified, *imported], now):
+                selected, current = selections[moment] = select_certified(certified, moment), []
+                for calib in selected:
+                    if not may_continue():
+                        return []
+                    found = _find_known(known, calib, at=moment, is_due=moment == now)
+                    # A calib that another one hides until then must not displace that one earlier.
+                    due = calib if moment == now else replace(calib, valid_from=moment)
+                    if found is None and (found := self._import(butler, due)):
+                        known.setdefault(found.note, []).append(found)
+                        changed.append(found)
+                    current += [found] if found else []
         finally:
             close_butler(butler)
 
-        known_ids = {record.calib_id for record in imported}
-        added = [record for record in current if record.calib_id not in known_ids]
-        returned = [record for record in current if record.state_reason == NO_LONGER_CERTIFIED]
-        self._set_state(returned, CalibState.CERTIFIED, "the Butler repository selects it again")
-        dropped = _find_dropped(self._results.calibs(self._camera.name, at=now), certified, current)
-        self._set_state(dropped, CalibState.WITHDRAWN, NO_LONGER_CERTIFIED)
-        return [record.calib_id for record in (*added, *returned, *dropped)]
+        changed += self._follow_selections(selections)
+        return list(dict.fromkeys(record.calib_id for record in changed))
+
+    def _follow_ends(self, certified: Sequence[CertifiedCalib], known: _RecordsByNote) -> list[CalibRecord]:
+        """Extend or shorten the validities of imported calibs, and return the calibs that have changed."""
+        changed = []
+        for calib in certified:
+            for record in known.get(_make_note(calib), ()):
+                if _starts_within(record, calib) and record.valid_to != calib.valid_to:
+                    changed.append(_follow_end(self._results, record, calib, author=AUTHOR))  # noqa: PERF401 - it writes
+        return changed
+
+    def _follow_selections(
+        self, selections: Mapping[datetime, tuple[list[CertifiedCalib], list[CalibRecord]]]
+    ) -> list[CalibRecord]:
+        """Certify and withdraw calibs so that exposures get the selected ones. Earlier times take precedence."""
+        changed: list[CalibRecord] = []
+        settled_ids: set[str] = set()
+        for moment, (selected, current) in selections.items():
+            unsettled = [record for record in current if record.calib_id not in settled_ids]
+            returned = [record for record in unsettled if record.state_reason == NO_LONGER_CERTIFIED]
+            self._set_state(returned, CalibState.CERTIFIED, "the Butler repository selects it again")
+
+            valid = self._results.calibs(self._camera.name, at=moment)
+            dropped = [one for one in _find_dropped(valid, selected, current) if one.calib_id not in settled_ids]
+            self._set_state(dropped, CalibState.WITHDRAWN, NO_LONGER_CERTIFIED)
+            changed += returned + dropped
+            settled_ids |= {record.calib_id for record in (*valid, *current)}
+        return changed
 
     def _import(self, butler: Any, calib: CertifiedCalib) -> CalibRecord | None:
         if _make_note(calib) in self._unusable_notes:
             return None
         try:
-            return import_calib(butler, calib, self._store, camera=self._camera.name, author=AUTHOR)
+            return import_calib(butler, calib, self._store, self._results, camera=self._camera, author=AUTHOR)
         except (RapidError, OSError, ValueError) as error:
             log.warning("a calib was not imported", kind=calib.kind, detector=calib.detector.id, error=str(error))
             if isinstance(error, ConfigurationError):
@@ -104,6 +153,29 @@ class CalibFollower:
     def _set_state(self, records: Sequence[CalibRecord], state: CalibState, reason: str) -> None:
         for record in records:
             self._results.set_calib_state(record.camera, record.calib_id, state, author=AUTHOR, reason=reason)
+
+
+def _list_changes(calibs: Sequence[CertifiedCalib | CalibRecord], now: datetime) -> list[datetime]:
+    """Return the present, and the times within `LOOKAHEAD` at which a validity begins or ends."""
+    bounds = {bound for calib in calibs for bound in (calib.valid_from, calib.valid_to) if bound is not None}
+    return [now, *sorted(bound for bound in bounds if now < bound <= now + LOOKAHEAD)]
+
+
+def _starts_within(record: CalibRecord, calib: CertifiedCalib) -> bool:
+    has_ended = calib.valid_to is not None and calib.valid_to <= record.valid_from
+    return calib.valid_from.replace(microsecond=0) <= record.valid_from and not has_ended
+
+
+def _find_known(known: _RecordsByNote, calib: CertifiedCalib, *, at: datetime, is_due: bool) -> CalibRecord | None:
+    """Return the imported copy of a calib that serves at a time.
+
+    If that time is still to come, a withdrawn copy with an earlier start does not count, because it would serve too early.
+    """
+    for record in known.get(_make_note(calib), ()):
+        is_too_early = not is_due and record.state_reason == NO_LONGER_CERTIFIED and record.valid_from < at
+        if _starts_within(record, calib) and record.valid_from <= at and not is_too_early:
+            return record
+    return None
 
 
 def _find_dropped(
@@ -118,12 +190,12 @@ def _find_dropped(
     Without a successor, a calib that a person has imported stays, because it may be from another collection. All stay if
     the collection is empty, which is more likely a mistake than the observatory's decision.
     """
-    selected_series = {(calib.kind, calib.detector.id, calib.physical_filter) for calib in certified}
+    selected_series = {calib.series for calib in certified}
     current_by_series = {_identify_series(record): record for record in current}
     valid_ids = {record.calib_id for record in valid}
     dropped = []
     for record in valid:
-        if not record.note.startswith(IMPORT_NOTE):
+        if not record.is_from_observatory:
             continue
         successor = current_by_series.get(_identify_series(record))
         if successor is None:
@@ -137,5 +209,5 @@ def _find_dropped(
     return dropped
 
 
-def _identify_series(record: CalibRecord) -> tuple[str, int, str | None]:
-    return record.kind, record.detector, record.physical_filter
+def _identify_series(record: CalibRecord) -> tuple[str, int, str]:
+    return record.kind, record.detector, record.physical_filter or ""

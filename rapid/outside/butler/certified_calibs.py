@@ -1,29 +1,36 @@
-"""Read the biases, darks and flats that the observatory has certified in a Butler repository.
+"""Read the biases, darks, flats and defects that the observatory has certified in a Butler repository.
 
 The files are those of ``cp_pipe``, the calibration package of the LSST Science Pipelines: an ``ExposureF`` in FITS, which
-astropy can read. The header keys are those that ``IsrTask`` and ``IsrTaskLSST`` of lsst/ip_isr write.
+astropy can read. The header keys are those that ``IsrTask`` and ``IsrTaskLSST`` of lsst/ip_isr write. Defects are a
+table of boxes, as its ``Defects.toTable`` makes it.
 """
 
 import io
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 from datetime import datetime
 from typing import Any
 
 import numpy as np
 from astropy.io import fits
-from astropy.time import Time
 from numpy.typing import NDArray
 
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import ConfigurationError
 from rapid.outside.butler.lazy_import import daf_butler
 
-KINDS = ("bias", "dark", "flat")
+KINDS = ("bias", "dark", "flat", "defects")
 """The dataset types that can be imported; the kinds of our calibs have the same names."""
 
 DEFAULT_VALID_FROM = datetime(1970, 1, 1)  # noqa: DTZ001 - TAI has no zone
 """The start time used for a validity range that has none."""
+
+MAX_NORMALISED_LEVEL = 3.0
+"""Highest median of a flat that was normalised. A flat in counts says nothing about the other detectors."""
+
+DEFECT_COLUMNS = ("x0", "y0", "width", "height")
+IMPORTED_DEFECT = 8
+"""The bit of an imported defect. Its kind is unknown, so it counts as a pixel without a value."""
 
 
 @dataclass(frozen=True)
@@ -46,15 +53,35 @@ class CertifiedCalib:
         name: str | None = self.ref.dataId.get("physical_filter")
         return name
 
+    @property
+    def series(self) -> tuple[str, int, str]:
+        """Its kind, detector and filter, of which an exposure gets one calib."""
+        return self.kind, self.detector.id, self.physical_filter or ""
+
 
 def find_certified(
     butler: Any, collection: str, camera: Camera, *, kinds: Collection[str], at: datetime
 ) -> list[CertifiedCalib]:
-    """Return the calibs valid at a time [TAI]. In a chained collection the first match is used, as in a pipeline."""
-    butler_package, moment = daf_butler(), Time(at, scale="tai")
+    """Return the calibs that a pipeline would get at a time [TAI]."""
+    return select_certified(list_certified(butler, collection, camera, kinds=kinds), at)
+
+
+def select_certified(calibs: Iterable[CertifiedCalib], at: datetime) -> list[CertifiedCalib]:
+    """Return the first calib of each series that is valid at a time [TAI], as the Butler does in a chained collection."""
+    selected: dict[tuple[str, int, str], CertifiedCalib] = {}
+    for calib in calibs:
+        if calib.valid_from <= at and (calib.valid_to is None or at < calib.valid_to):
+            selected.setdefault(calib.series, calib)
+    return [selected[series] for series in sorted(selected)]
+
+
+def list_certified(butler: Any, collection: str, camera: Camera, *, kinds: Collection[str]) -> list[CertifiedCalib]:
+    """Return the calibs of all times, in the order of a chained collection."""
+    butler_package = daf_butler()
     collection_types = {butler_package.CollectionType.CALIBRATION}
     registered_types = {dataset_type.name for dataset_type in butler.registry.queryDatasetTypes()}
-    calibs: dict[tuple[str, Any], CertifiedCalib] = {}
+    calibs = []
+    validities: dict[Any, list[datetime | None]] = {}
     for child_collection in butler.collections.query(
         collection, collection_types=collection_types, flatten_chains=True
     ):
@@ -64,26 +91,28 @@ def find_certified(
             ):
                 data_id, span = association.ref.dataId, association.timespan
                 detector = camera.by_id.get(data_id["detector"])
-                if data_id["instrument"] == camera.name and detector is not None and span.contains(moment):
-                    begin, end = (bound and bound.tai.to_datetime() for bound in (span.begin, span.end))
-                    calibs.setdefault(
-                        (kind, data_id), CertifiedCalib(association.ref, detector, begin or DEFAULT_VALID_FROM, end)
-                    )
-    return sorted(calibs.values(), key=lambda calib: (calib.kind, calib.detector.id, calib.physical_filter or ""))
+                if data_id["instrument"] == camera.name and detector is not None and not span.isEmpty():
+                    if span not in validities:  # All detectors share a few, and converting a time is slow.
+                        validities[span] = [bound and bound.tai.to_datetime() for bound in (span.begin, span.end)]
+                    begin, end = validities[span]
+                    calibs.append(CertifiedCalib(association.ref, detector, begin or DEFAULT_VALID_FROM, end))
+    return calibs
 
 
-def read_image(butler: Any, calib: CertifiedCalib) -> NDArray[np.float32]:
-    """Return a calib in our units: a bias in electrons, a dark in electrons per second, a flat with a median of 1.
+def read_image(butler: Any, calib: CertifiedCalib, camera: Camera) -> NDArray[np.float32]:
+    """Return a calib in our units: a bias in electrons, a dark in electrons per second, and defects as a mask.
 
-    Values are rescaled to the nominal gains of our camera definition, which our ISR applies to the raws. If a flat kept
-    the gains that it was made with, dividing by it would leave steps between the amplifiers.
+    Values are rescaled to the gains of our camera definition, which our ISR applies together with such a flat. A flat
+    keeps its level, because ``cp_pipe`` normalises the whole focal plane.
 
     Raises
     ------
     ConfigurationError
-        Raised if the file is not a trimmed image of the detector.
+        Raised if the file is not a trimmed image of the detector, or no table of defects.
     """
     with fits.open(io.BytesIO(butler.getURI(calib.ref).read()), memmap=False) as hdus:
+        if calib.kind == "defects":
+            return _draw_defects(hdus, calib.detector)
         header = hdus[0].header
         planes = (hdu.data for hdu in hdus if hdu.is_image and hdu.data is not None)
         image = np.array(next(planes, np.empty(0)), np.float32)
@@ -102,6 +131,18 @@ def read_image(butler: Any, calib: CertifiedCalib) -> NDArray[np.float32]:
         level = float(np.median(image[is_valid]))
         if level <= 0.0:
             raise ConfigurationError("calib", f"the flat has a median of {level:g}")
-        image /= level
+        nominal_gain = float(np.median([amp.gain for detector in camera.detectors for amp in detector.amps]))
+        unit = 1.0 if is_in_electrons else nominal_gain
+        image /= level if level > MAX_NORMALISED_LEVEL * unit else unit
     image[~is_valid] = 0.0  # ISR masks the pixels where a flat is 0
     return image
+
+
+def _draw_defects(hdus: fits.HDUList, detector: Detector) -> NDArray[np.float32]:
+    table = next((hdu for hdu in hdus if isinstance(hdu, fits.BinTableHDU)), None)
+    if table is None or not set(DEFECT_COLUMNS) <= set(table.columns.names):
+        raise ConfigurationError("calib", f"the file has no table with the columns {', '.join(DEFECT_COLUMNS)}")
+    mask = np.zeros((detector.height, detector.width), dtype=np.float32)
+    for x0, y0, width, height in zip(*(table.data[name].astype(int) for name in DEFECT_COLUMNS), strict=True):
+        mask[max(y0, 0) : max(y0 + height, 0), max(x0, 0) : max(x0 + width, 0)] = IMPORTED_DEFECT
+    return mask

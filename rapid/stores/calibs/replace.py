@@ -49,6 +49,7 @@ def replace_calib(
             "valid_from": bad_calib.valid_from,
             "valid_to": bad_calib.valid_to,
             "version": version,
+            "admission": None,
             "created_at": created_at,
             "certified_by": author,
             "state_reason": reason,
@@ -85,7 +86,7 @@ def withdraw(
     return [
         results.set_calib_state(camera, record.calib_id, CalibState.WITHDRAWN, author=author, reason=reason)
         for record in records
-        if record.state is CalibState.CERTIFIED
+        if record.state is CalibState.CERTIFIED or record.standing.awaits_sky
     ]
 
 

@@ -17,11 +17,13 @@ from typing import Any
 from zlib import crc32
 
 import numpy as np
+import structlog
 from numpy.typing import NDArray
 
 from payloads.calib_packing import PackedCalib, pack_calib
-from payloads.plugin import CalibPlane
+from payloads.plugin import APPLIED_GAIN, CalibPlane
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.definitions.calib_admission import COMPARED_KINDS, Admission
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
@@ -35,6 +37,8 @@ from rapid.stores.results.models import CalibRecord, CalibState, Provenance
 from rapid.stores.results.store import ResultsStore
 
 __all__ = ["CalibStore", "make_calib_id"]
+
+log = structlog.get_logger()
 
 PER_FILTER = frozenset(name for name, kind in CALIB_KINDS.items() if kind.is_per_filter)
 _VALID_NAME = re.compile(r"^[A-Za-z0-9_~.-]+$")
@@ -100,6 +104,16 @@ class VerificationOutcome:
 
 
 @dataclass(frozen=True)
+class BuildOutcome:
+    """What the job that has built a calib adds to its record. `CalibRecord` describes the fields."""
+
+    admission: Admission | None
+    taken_at: datetime | None
+    build_exposure: int
+    is_requested: bool
+
+
+@dataclass(frozen=True)
 class _VerifiedFile:
     """The parsed headers of a calib's file, whose checksum was correct when it had this size and modification time."""
 
@@ -144,6 +158,7 @@ class CalibStore:
         provenance: Provenance | None = None,
         verified: VerificationOutcome | None = None,
         conditions: CalibConditions | None = None,
+        build: BuildOutcome | None = None,
     ) -> CalibRecord:
         """Store a calib, and certify it from ``valid_from`` on if it passed its verification.
 
@@ -170,6 +185,8 @@ class CalibStore:
         conditions
             How its exposures were taken. They then give its key, in place of ``physical_filter``, and it also applies to
             exposures before ``valid_from`` that have no closer calib.
+        build
+            Its comparison with the calib in use, and the job that has built it. Without it, it replaces that calib.
 
         Raises
         ------
@@ -209,7 +226,7 @@ class CalibStore:
         created_at = datetime.now(UTC)
 
         def make_record(version: int) -> CalibRecord:
-            return CalibRecord(
+            record = CalibRecord(
                 calib_id=make_calib_id(kind, camera, detector, physical_filter, begin, version),
                 camera=camera,
                 detector=detector,
@@ -231,7 +248,9 @@ class CalibStore:
                 failures=list(verified.failures) if verified else [],
                 verification=dict(verified.document) if verified else None,
                 conditions=conditions,
+                **(vars(build) if build else {}),
             )
+            return record.with_admission(record.admission) if record.admission else record
 
         return self._results.add_calib(make_record)
 
@@ -288,6 +307,8 @@ class CalibStore:
             missing_bits=planes.missing_bits,
             calib_ids={kind: calib_id for kind, calib_id in applied.items() if kind != COPY_OF},
             conditions=record.conditions,
+            is_from_observatory=record.is_from_observatory,
+            is_trusted=record.is_trusted,
         )
 
     def _verify(self, record: CalibRecord, file_stat: os.stat_result, data: mmap.mmap) -> _VerifiedFile:
@@ -301,9 +322,24 @@ class CalibStore:
             structure = scan(data)
             # Each mapping holds a file descriptor, so only the headers are kept.
             headers = replace(structure, data=None)
-            verified = _VerifiedFile(size_and_mtime, headers, read_table(structure), self._bias_inputs(record))
+            table = self._add_applied_gains(record, read_table(structure))
+            verified = _VerifiedFile(size_and_mtime, headers, table, self._bias_inputs(record))
         self._verified_files[key] = verified
         return verified
+
+    def _add_applied_gains(
+        self, record: CalibRecord, table: dict[str, dict[str, float]]
+    ) -> dict[str, dict[str, float]]:
+        """Return a calib's table with the gains that it was made with. Earlier releases only named their transfer curve."""
+        ptc_id = record.provenance.calibs.get("ptc") if record.provenance else None
+        if ptc_id is None or record.kind not in COMPARED_KINDS or any(APPLIED_GAIN in row for row in table.values()):
+            return table
+        try:
+            ptc = self.load(self._results.calib(record.camera, ptc_id))
+        except NotFoundError:
+            return table
+        gains = {amp: row["gain"] for amp, row in ptc.table.items() if "gain" in row}
+        return table | {amp: table.get(amp, {}) | {APPLIED_GAIN: gain} for amp, gain in gains.items()}
 
     def _bias_inputs(self, record: CalibRecord) -> tuple[int, ...]:
         """Return the exposures of the master bias that was subtracted from a master dark; empty for other kinds."""
@@ -336,6 +372,26 @@ class CalibCache:
         """Return the calib of a kind for an exposure's detector, or None. Those whose ids are ``refused`` are skipped."""
         record = self._chooser.choose(info.camera, info.detector, info, kind, refused=refused)
         return None if record is None else self._load(record)
+
+    def find_contest(
+        self, info: ExposureInfo, kind: str, *, refused: Mapping[str, str]
+    ) -> tuple[CalibPlane, CalibPlane] | None:
+        """Return a calib on which an exposure should decide, and the one that it would replace, if both can be read."""
+        contest = self._chooser.find_contest(info.camera, info.detector, info, kind, refused=refused)
+        new, old = map(self._load_alternative, contest or (None, None))
+        return (new, old) if new and old and new.pixels.shape == old.pixels.shape else None
+
+    def find_by_id(self, info: ExposureInfo, kind: str, calib_id: str) -> CalibPlane | None:
+        """Return a certain calib, if it fits an exposure and can be read."""
+        return self._load_alternative(self._chooser.find_by_id(info.camera, info.detector, info, kind, calib_id))
+
+    def _load_alternative(self, record: CalibRecord | None) -> CalibPlane | None:
+        """Load a calib that an exposure can do without, so that a damaged file does not fail it."""
+        try:
+            return None if record is None else self._load(record)
+        except (NotFoundError, StoreError) as error:
+            log.warning("a calib cannot be tried", error=error.message)
+            return None
 
     def _load(self, record: CalibRecord) -> CalibPlane:
         return self._loaded.fetch(record.calib_id, lambda: self._store.load(record))
@@ -372,17 +428,34 @@ class FrameCalibs:
         self._cache = cache
         self._info = info
         self._refused = refused or {}
+        self._preferred: dict[str, CalibPlane] = {}
         self._chosen: dict[str, CalibPlane | None] = {}
 
     def get(self, kind: str) -> CalibPlane | None:
         """Return the certified calib of a kind for this detector and exposure, or None."""
         if kind not in self._chosen:
-            self._chosen[kind] = self._cache.get(self._info, kind, refused=self._refused)
+            self._chosen[kind] = self._preferred.get(kind) or self._cache.get(self._info, kind, refused=self._refused)
         return self._chosen[kind]
 
     def without(self, calib_id: str, reason: str) -> "FrameCalibs":
         """Return the calibs with the next best one, or none, in place of one that makes the image worse."""
-        return FrameCalibs(self._cache, self._info, refused={**self._refused, calib_id: reason})
+        calibs = FrameCalibs(self._cache, self._info, refused={**self._refused, calib_id: reason})
+        calibs._preferred = {kind: calib for kind, calib in self._preferred.items() if calib.calib_id != calib_id}
+        return calibs
+
+    def find_contest(self, kind: str) -> tuple[CalibPlane, CalibPlane] | None:
+        """Return a calib that awaits the decision of the sky, and the calib that it would replace; usually None."""
+        return self._cache.find_contest(self._info, kind, refused=self._refused)
+
+    def find_by_id(self, kind: str, calib_id: str) -> CalibPlane | None:
+        """Return a certain calib, if it is certified and fits the exposure."""
+        return None if calib_id in self._refused else self._cache.find_by_id(self._info, kind, calib_id)
+
+    def with_choice(self, kind: str, calib: CalibPlane) -> "FrameCalibs":
+        """Return the calibs with this one for its kind."""
+        calibs = FrameCalibs(self._cache, self._info, refused=self._refused)
+        calibs._preferred = self._preferred | {kind: calib}
+        return calibs
 
 
 class PinnedCalibs:

@@ -14,6 +14,7 @@ from pydantic import ConfigDict, Field
 from pydantic.json_schema import SkipJsonSchema
 
 from payloads.verdict.verdict import Judgement, Verdict
+from rapid.definitions.calib_admission import Admission, Standing
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.models import is_on_sky, may_be_on_sky
@@ -318,12 +319,19 @@ class QuarantineRecord(Model):
     quarantined_at: datetime
 
 
+POLICY = "policy"
+"""The author of the automatic decisions on calibs."""
+
+IMPORT_NOTE = "imported from "
+"""Start of the note of a calib that was imported from the observatory's Butler."""
+
+
 class CalibState(StrEnum):
     """Whether a calib may be chosen for an exposure."""
 
     CERTIFIED = "certified"
     REJECTED = "rejected"
-    """It failed its verification; it is kept and shown, and a person can override the verdict."""
+    """It failed its verification, or is not confirmed; it is kept and shown, and a person can override the verdict."""
 
     WITHDRAWN = "withdrawn"
     """It was certified, but found to be bad later."""
@@ -363,6 +371,53 @@ class CalibRecord(Model):
     conditions: CalibConditions | None = Field(
         default=None, description="How its exposures were taken; None if only its filter and validity select it."
     )
+    admission: Admission | None = Field(default=None, description="Its comparison with the calib that was in use.")
+    taken_at: datetime | None = Field(default=None, description="Start of its newest exposure [TAI].")
+    build_exposure: int | None = Field(default=None, description="The exposure that has the result of its build.")
+    is_requested: bool = Field(default=False, description="Whether a request has chosen its exposures.")
+
+    @property
+    def standing(self) -> Standing:
+        """How it is used, if it has passed its verification."""
+        return self.admission.standing if self.admission else Standing.ADMITTED
+
+    @property
+    def status(self) -> str:
+        """Its state in one word for people, which is its standing if that says more."""
+        return self.state.value if self.standing in {Standing.ADMITTED, Standing.DECIDED} else self.standing.value
+
+    @property
+    def is_from_observatory(self) -> bool:
+        """Whether it was imported from a Butler repository."""
+        return self.note.startswith(IMPORT_NOTE)
+
+    @property
+    def is_trusted(self) -> bool:
+        """Whether the observatory or a person has certified it, so that no automatic decision overrules that."""
+        return self.certified_by != POLICY
+
+    def is_valid_at(self, moment: datetime) -> bool:
+        """Return whether its validity includes a time [TAI]."""
+        has_ended = self.valid_to is not None and self.valid_to.replace(tzinfo=None) <= moment
+        return self.valid_from.replace(tzinfo=None) <= moment and not has_ended
+
+    def with_admission(self, admission: Admission) -> "CalibRecord":
+        """Return a verified calib with a standing. Look-ups by state and validity find no unconfirmed or spare calib."""
+        changes: dict[str, Any] = {"admission": admission, "state_reason": admission.reason}
+        if admission.standing is Standing.UNCONFIRMED:
+            changes["state"] = CalibState.REJECTED
+        elif admission.standing is Standing.SPARE:
+            changes["valid_to"] = self.valid_from
+        return self.model_copy(update=changes)
+
+    def with_decision(self, state: CalibState, reason: str, *, standing: Standing = Standing.DECIDED) -> "CalibRecord":
+        """Return the calib in a state that replaces the outcome of its admission."""
+        changes: dict[str, Any] = {"state": state, "state_reason": reason}
+        if self.admission is not None:
+            changes["admission"] = self.admission.model_copy(update={"standing": standing})
+        if self.standing is Standing.SPARE:
+            changes["valid_to"] = None
+        return self.model_copy(update=changes)
 
 
 class CalibEvent(Model):

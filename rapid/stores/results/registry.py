@@ -6,15 +6,16 @@ have found at an earlier time, before later changes. A *retired* calib is one wh
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
-from typing import Any
+from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
+from rapid.definitions.calib_admission import COMPARED_KINDS, Standing
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.stores.results import schema
 from rapid.stores.results.calib_uses import record_calib_origin
-from rapid.stores.results.models import CalibEvent, CalibRecord, CalibState
+from rapid.stores.results.models import IMPORT_NOTE, POLICY, CalibEvent, CalibRecord, CalibState
 from rapid.stores.results.sql import (
     SqlStore,
     cast_to_text,
@@ -39,8 +40,16 @@ _GENERATION_QUERY = sa.select(sa.func.coalesce(sa.func.max(schema.calib_event.c.
 """The query for `CalibRegistry.calib_generation`. It is built once, because every job runs it."""
 
 
-IMPORT_NOTE = "imported from "
-"""Start of the note of a calib that was imported from the observatory's Butler."""
+class CalibCandidates(NamedTuple):
+    """A detector's calibs from which those of an exposure are chosen, if it starts between two times [TAI]."""
+
+    since: datetime | None
+    records: list[CalibRecord]
+    until: datetime | None
+
+    def covers(self, moment: datetime) -> bool:
+        """Return whether they are the candidates for an exposure that starts at this time."""
+        return (self.since is None or self.since <= moment) and (self.until is None or moment < self.until)
 
 
 def _order_by_preference(prefers_imported: sa.ColumnElement[bool]) -> tuple[sa.ColumnElement[Any], ...]:
@@ -48,7 +57,7 @@ def _order_by_preference(prefers_imported: sa.ColumnElement[bool]) -> tuple[sa.C
     columns, events = schema.calib.c, schema.calib_event.c
     # This test comes first, because it spares reading the large documents of a season's masters.
     is_built_here = (
-        sa.exists().where(events.calib_id == columns.calib_id, events.author == "policy").correlate(schema.calib)
+        sa.exists().where(events.calib_id == columns.calib_id, events.author == POLICY).correlate(schema.calib)
     )
     is_imported = columns.document["note"].as_string().startswith(IMPORT_NOTE)
     origin = sa.case((sa.not_(prefers_imported), 1), (is_built_here, 1), (is_imported, 0), else_=1)
@@ -62,29 +71,37 @@ def _prefers_imported(camera: str) -> bool:
         return True
 
 
-def _build_in_force_queries() -> tuple[sa.Select[Any], sa.Select[Any]]:
-    """Return the queries of `CalibRegistry.calibs_in_force`. Building them takes longer than running them."""
+def _build_candidate_queries() -> tuple[sa.Select[Any], sa.Select[Any]]:
+    """Return the queries of `CalibRegistry.calib_candidates`. Building them takes longer than running them."""
     columns, moment = schema.calib.c, sa.bindparam("moment", type_=sa.DateTime)
-    conditions = (
+    of_detector = (
         columns.camera == sa.bindparam("camera"),
         columns.detector == sa.bindparam("detector"),
-        columns.state == CalibState.CERTIFIED.value,
+        columns.state != CalibState.WITHDRAWN.value,
     )
+    is_later = columns.valid_from > moment
+    is_valid = sa.or_(columns.valid_to.is_(None), columns.valid_to > moment)
+    group = sa.case((is_later, 2), (is_valid & (columns.state == CalibState.CERTIFIED.value), 0), else_=1)
+    origin, *newest_first = _order_by_preference(sa.bindparam("prefers_imported", type_=sa.Boolean))
     rank = sa.func.row_number().over(
-        partition_by=(columns.kind, columns.physical_filter),
-        order_by=_order_by_preference(sa.bindparam("prefers_imported", type_=sa.Boolean)),
+        partition_by=(columns.kind, columns.physical_filter, group),
+        order_by=(sa.case((is_later, columns.valid_from)), sa.case((is_valid, origin), else_=1), *newest_first),
     )
-    is_valid = (columns.valid_from <= moment) & sa.or_(columns.valid_to.is_(None), columns.valid_to > moment)
-    ranked = sa.select(columns.id, rank.label("rank")).where(*conditions, is_valid).subquery()
-    newest = sa.select(cast_to_text(columns.document)).join_from(schema.calib, ranked, columns.id == ranked.c.id)
-    next_boundaries = (
-        sa.select(sa.func.min(boundary)).where(*conditions, boundary > moment).scalar_subquery()
-        for boundary in (columns.valid_from, columns.valid_to)
+    depth = sa.case((columns.kind.in_(COMPARED_KINDS), sa.bindparam("depth", type_=sa.Integer)), else_=1)
+    ranked = sa.select(columns.id, rank.label("rank")).where(*of_detector).subquery()
+    candidates = sa.select(cast_to_text(columns.document)).join_from(schema.calib, ranked, columns.id == ranked.c.id)
+
+    limits = []
+    for boundary in (columns.valid_from, columns.valid_to):
+        limits.append(sa.func.max(boundary).filter(boundary <= moment))
+        limits.append(sa.func.min(boundary).filter(boundary > moment))
+    return (
+        candidates.where(ranked.c.rank <= depth).order_by(origin, *newest_first),
+        sa.select(*limits).where(*of_detector),
     )
-    return newest.where(ranked.c.rank == 1), sa.select(*next_boundaries)
 
 
-_IN_FORCE_QUERY, _NEXT_BOUNDARIES_QUERY = _build_in_force_queries()
+_CANDIDATES_QUERY, _BOUNDARIES_QUERY = _build_candidate_queries()
 
 
 class CalibRegistry(SqlStore):
@@ -154,7 +171,8 @@ class CalibRegistry(SqlStore):
     ) -> CalibRecord:
         """Change a calib's state, and record author and reason.
 
-        Earlier look-ups stay reproducible with ``as_of``. If the calib has the state already, nothing changes.
+        Earlier look-ups stay reproducible with ``as_of``. If the calib has the state already, nothing changes, unless
+        it is a spare or awaits a decision.
 
         Parameters
         ----------
@@ -168,18 +186,41 @@ class CalibRegistry(SqlStore):
         NotFoundError
             Raised if the camera has no such calib.
         """
+
+        def change(record: CalibRecord) -> CalibRecord | None:
+            if record.state is state and record.standing in {Standing.ADMITTED, Standing.DECIDED}:
+                return None
+            is_certified = state is CalibState.CERTIFIED
+            changes: dict[str, Any] = {"is_overridden": is_certified and (is_override or record.is_overridden)}
+            if is_certified:
+                changes["certified_by"] = author[:200]
+            return record.with_decision(state, reason[:MAX_REASON_LENGTH]).model_copy(update=changes)
+
+        return self.change_calib(camera, calib_id, change, author=author, at=at)
+
+    def change_calib(
+        self,
+        camera: str,
+        calib_id: str,
+        change: Callable[[CalibRecord], CalibRecord | None],
+        *,
+        author: str,
+        at: datetime | None = None,
+    ) -> CalibRecord:
+        """Change a calib's state, standing or end of validity, and add its ``state_reason`` to its history.
+
+        Parameters
+        ----------
+        change
+            Returns the new record for the present one, or None to leave it. The registry is locked meanwhile.
+        """
         with self._begin("cannot change a calib's state") as connection:
             old_record = self._read_locked(connection, camera, calib_id)
-            if old_record.state is state:
+            new_record = change(old_record)
+            if new_record is None:
                 return old_record
             if old_record.retired_at is not None:
                 raise ConfigurationError("calib", f"the file of {calib_id} was deleted by the cleanup; build it again")
-            is_overridden = state is CalibState.CERTIFIED and (is_override or old_record.is_overridden)
-            new_record = old_record.model_copy(
-                update={"state": state, "is_overridden": is_overridden, "state_reason": reason[:MAX_REASON_LENGTH]}
-            )
-            if state is CalibState.CERTIFIED:
-                new_record = new_record.model_copy(update={"certified_by": author[:200]})
             _replace_record(connection, new_record)
             # Never earlier than the last change: the clocks of two hosts may differ, and the history must stay in
             # order.
@@ -189,7 +230,9 @@ class CalibRegistry(SqlStore):
             moment = to_naive_utc(at or datetime.now(UTC))
             if newest is not None and moment is not None:
                 moment = max(moment, newest)
-            self._add_event(connection, new_record, at=moment or datetime.now(UTC), author=author, reason=reason)
+            self._add_event(
+                connection, new_record, at=moment or datetime.now(UTC), author=author, reason=new_record.state_reason
+            )
         return new_record
 
     def retire_calib(self, camera: str, calib_id: str) -> None:
@@ -199,9 +242,7 @@ class CalibRegistry(SqlStore):
             if record.retired_at is not None:
                 return
             reason, now = "Its file was deleted at the end of its retention period.", datetime.now(UTC)
-            record = record.model_copy(
-                update={"state": CalibState.WITHDRAWN, "state_reason": reason, "retired_at": now}
-            )
+            record = record.with_decision(CalibState.WITHDRAWN, reason).model_copy(update={"retired_at": now})
             _replace_record(connection, record)
             self._add_event(connection, record, at=now, author=CLEANUP_AUTHOR, reason=reason)
 
@@ -291,14 +332,34 @@ class CalibRegistry(SqlStore):
 
         The second value is the next time at which the validity of any of the detector's calibs starts or ends.
         """
+        moment = to_naive_utc(at) or at
+        candidates = self.calib_candidates(camera, detector, moment, depth=1)
+        records = {
+            (record.kind, record.physical_filter or ""): record
+            for record in candidates.records
+            if record.state is CalibState.CERTIFIED and record.is_valid_at(moment)
+        }
+        return records, candidates.until
+
+    def calib_candidates(self, camera: str, detector: int, at: datetime, *, depth: int) -> CalibCandidates:
+        """Return a detector's calibs that are nearest to a time [TAI], in order of preference.
+
+        Parameters
+        ----------
+        depth
+            For each key of biases, darks and flats: the number of valid calibs, of other earlier ones, and of later ones.
+            Other kinds have one of each.
+        """
         parameters = {"camera": camera, "detector": detector, "moment": to_naive_utc(at)}
-        newest_records = [
-            CalibRecord.model_validate_json(row.document)
-            for row in self._fetch(_IN_FORCE_QUERY, parameters | {"prefers_imported": _prefers_imported(camera)})
-        ]
-        (next_boundaries,) = self._fetch(_NEXT_BOUNDARIES_QUERY, parameters)
-        records = {(record.kind, record.physical_filter or ""): record for record in newest_records}
-        return records, min((boundary for boundary in next_boundaries if boundary is not None), default=None)
+        rows = self._fetch(
+            _CANDIDATES_QUERY, parameters | {"prefers_imported": _prefers_imported(camera), "depth": depth}
+        )
+        (boundaries,) = self._fetch(_BOUNDARIES_QUERY, parameters)
+        return CalibCandidates(
+            records=[CalibRecord.model_validate_json(row.document) for row in rows],
+            since=max(filter(None, boundaries[0::2]), default=None),
+            until=min(filter(None, boundaries[1::2]), default=None),
+        )
 
     def calib(self, camera: str, calib_id: str) -> CalibRecord:
         """Return a calib in any state.
@@ -339,7 +400,11 @@ def _read_record(rows: Sequence[Any], camera: str, calib_id: str) -> CalibRecord
 
 def _replace_record(connection: sa.Connection, record: CalibRecord) -> None:
     update = schema.calib.update().where(match_record(schema.calib, record, ("camera", "calib_id")))
-    connection.execute(update.values(state=record.state.value, document=record_to_document(record)))
+    connection.execute(
+        update.values(
+            state=record.state.value, valid_to=to_naive_utc(record.valid_to), document=record_to_document(record)
+        )
+    )
 
 
 def _near_night_condition(day_obs: int) -> sa.ColumnElement[bool]:

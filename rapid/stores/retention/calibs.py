@@ -12,8 +12,7 @@ from rapid.errors import NotFoundError, StoreError
 from rapid.stores.products.naming import StoredFile
 from rapid.stores.products.store import VerifiableStore
 from rapid.stores.results import schema
-from rapid.stores.results.models import CalibState
-from rapid.stores.results.registry import IMPORT_NOTE
+from rapid.stores.results.models import IMPORT_NOTE, CalibState
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.retention.models import FileCategory, KeepReason, Survey
 

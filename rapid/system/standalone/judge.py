@@ -18,7 +18,6 @@ from rapid.base.runtime.process_start import end_startup
 from rapid.base.text.plurals import pluralize
 from rapid.board.dispatch.models import PROMPT, BatchKey, BatchSpec
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import RapidError
@@ -184,7 +183,7 @@ class _CameraProcessor:
         self._first_files = {exposure.info.exposure_id: exposure.files[0] for exposure in exposures}
         nights = [list(night) for _, night in groupby(exposures, key=lambda exposure: exposure.info.day_obs)]
         steps = list(product(nights, CALIBRATION_ORDER))
-        if not has_rubin_headers(self._camera):
+        if self._camera.apply_late_calibs:
             # Flats may need the biases and darks of a later night.
             steps.sort(key=lambda step: CALIBRATION_ORDER.index(step[1]))
         for night, image_type in steps:
@@ -301,7 +300,12 @@ class _CameraProcessor:
     def _report_build(self, batch: BatchSpec, outcomes: JobOutcomes, summary: ExposureSummary) -> None:
         """Report why a calib will not be applied."""
         reasons = [outcome.message for outcome in outcomes.values() if isinstance(outcome, RapidError)]
-        states = {outcome.get("calib_state") for outcome in outcomes.values() if isinstance(outcome, dict)}
+        built = [outcome for outcome in outcomes.values() if isinstance(outcome, dict)]
+        calib = self._name_calib(batch.key.pipeline.removeprefix("build_"), batch.key.exposure_id, len(batch.inputs))
+        if change := summary.metrics.get("calib_change"):
+            self._callbacks.on_note(f"{calib} is applied only if the sky or another series confirms it. {change}")
+
+        states = {metrics.get("calib_state") for metrics in built if "calib_change" not in metrics}
         if states - {CalibState.CERTIFIED.value}:
             reasons.append(
                 f"{summary.verdict.reason} {summary.verdict.advice}".strip()
@@ -309,9 +313,6 @@ class _CameraProcessor:
                 else "it failed its verification"
             )
         if reasons:
-            calib = self._name_calib(
-                batch.key.pipeline.removeprefix("build_"), batch.key.exposure_id, len(batch.inputs)
-            )
             self._callbacks.on_note(f"{calib} is not applied: {reasons[0]}")
 
     def _name_calib(self, kind: str, last_exposure_id: int, n_inputs: int) -> str:

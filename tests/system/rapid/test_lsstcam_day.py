@@ -11,10 +11,13 @@ import pytest
 import yaml
 
 from rapid.definitions.camera.store import load_camera
+from rapid.outside.butler.calib_import import CalibFollower
 from rapid.stores.alerts.store import AlertStore
+from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.store import open_results
-from replay.simulated.plan import PACKAGED_PLANS
+from replay.simulated.plan import PACKAGED_PLANS, NightPlan
 from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
+from tests.support.observatory_calibs import certify_observatory_calibs
 from tests.support.waiting import wait_until
 
 SUMMIT_VALUES = Path(__file__).parents[3] / "k8s/chart/values-summit.yaml"
@@ -42,7 +45,7 @@ class Day:
         return next(block for block in self.plan["blocks"] if values.items() <= block.items())
 
     @contextlib.contextmanager
-    def play(self):
+    def play(self, *, with_imported_calibs=False):
         (self.folder / "plan.yaml").write_text(json.dumps(self.plan | {"camera": "LSSTCam.yaml"}))
         done = run_rapid("replay", "simulate", "plan.yaml", "--out", "simulated", cwd=self.folder, timeout=TIMEOUT_S)
         assert done.returncode == 0, done.stderr
@@ -54,6 +57,8 @@ class Day:
         try:
             wait_until(lambda: "Ctrl-C" in log.read_text(), log.read_text)
             with contextlib.closing(open_results(str(self.folder / "rapid-data/results.sqlite"))) as self.results:
+                if with_imported_calibs:
+                    self._import_calibs()
                 truths = [
                     json.loads(path.read_text()) for path in sorted(self.folder.glob("simulated/truth/MC_*.json"))
                 ]
@@ -64,6 +69,13 @@ class Day:
             system.send_signal(signal.SIGINT)
             system.wait(120)
             shutil.rmtree(self.folder / "raws")
+
+    def _import_calibs(self):
+        camera = load_camera(str(self.folder / "LSSTCam.yaml"))
+        plan = NightPlan.model_validate(self.plan | {"camera": str(self.folder / "LSSTCam.yaml")})
+        certify_observatory_calibs(self.folder / "repo", camera, plan)
+        store = CalibStore(self.folder / "rapid-data/calibs", self.results)
+        CalibFollower(str(self.folder / "repo"), "calib", camera, store, self.results).update(plan.exposures()[0].begin)
 
     def _deliver(self, truths):
         """Deliver an exposure of the sky, guiders first, or a series of calibrations. Wait for the verdicts and masters."""
@@ -101,14 +113,20 @@ class Day:
 @pytest.mark.slow("simulates and processes 150 CCDs at full size")
 def test_an_ordinary_day_is_graded_and_calibrated_and_pages_nobody(tmp_path):
     day = Day(tmp_path)
-    with day.play():
+    with day.play(with_imported_calibs=True):
         visits, calibrations = day.list_summaries("science"), day.list_summaries("calibration")
         calibs = day.results.calibs("LSSTCam", state=None)
         experiments = {
             summary.exposure for summary in day.list_summaries("test") + day.list_summaries("transfer_curve")
         }
         alerts = day.list_alerts()
+        ccds = [result for visit in visits for result in day.results.results_of(visit)]
 
+    imported_ids = {calib.calib_id for calib in calibs if calib.is_from_observatory}
+    for ccd in ccds:
+        assert {ccd.provenance.calibs[kind] for kind in ("flat", "defects")} <= imported_ids
+        assert "calib_problem" not in ccd.metrics
+        assert ccd.metrics["transparency"] == pytest.approx(1.0, abs=0.1), ccd.detector_name
     assert len(visits) == 8
     for visit in visits:
         assert visit.metadata.focus_z_mm < -1.5

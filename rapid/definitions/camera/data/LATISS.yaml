@@ -4,6 +4,9 @@ aliases: [LSST_ATISS, LSST-ATISS, ATISS]
 code: AT
 translator: latiss
 headers: {preset: rubin}
+adc_max: 262143
+has_calibration_groups: true
+apply_late_calibs: false
 plate_scale_arcsec_per_mm: 9.5695
 parity: 1  # with +y to the north, +x is to the east
 f_ratio: 18.0

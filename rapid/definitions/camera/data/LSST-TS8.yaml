@@ -4,6 +4,9 @@ aliases: [TS8, ts8, LSST_TS8, TS_8, lsst-ts8]
 code: TS
 translator: ts8
 headers: {preset: rubin}
+adc_max: 262143
+has_calibration_groups: true
+apply_late_calibs: false
 plate_scale_arcsec_per_mm: 20.0
 parity: -1  # with +y to the north, +x is to the west
 f_ratio: 1.234

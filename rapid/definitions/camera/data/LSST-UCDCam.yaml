@@ -4,6 +4,9 @@ aliases: [LSST-UCDCam-ITL, UCDCam, UCD]
 code: TS
 translator: lsst
 headers: {preset: rubin}
+adc_max: 262143
+has_calibration_groups: true
+apply_late_calibs: false
 plate_scale_arcsec_per_mm: 20.0
 parity: -1  # with +y to the north, +x is to the west
 f_ratio: 1.2

@@ -5,6 +5,9 @@ aliases: [lsstCam, LSST_CAMERA, LSST-CAMERA, LSSTCamSim, LSSTCam-imSim, LSSTCam-
 code: MC
 translator: lsst
 headers: {preset: rubin}
+adc_max: 262143
+has_calibration_groups: true
+apply_late_calibs: false
 plate_scale_arcsec_per_mm: 20.005867576692737
 radial_coefficients: [0.0, 1.0, 0.0, -8.33713991e-09, 0.0, -1.41389858e-15]  # of r in mm
 parity: -1  # with +y to the north, +x is to the west

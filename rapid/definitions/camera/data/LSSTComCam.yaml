@@ -4,6 +4,9 @@ aliases: [ComCam, LSST_ComCam, LSST-ComCam, LSSTComCamSim, ComCamSim, comCam]
 code: CC
 translator: lsst
 headers: {preset: rubin}
+adc_max: 262143
+has_calibration_groups: true
+apply_late_calibs: false
 plate_scale_arcsec_per_mm: 20.018130891688713
 radial_coefficients: [0.0, 1.0, 0.0, 9.2793028e-08, 0.0, 2.41770368e-13]  # of r in mm
 parity: -1  # with +y to the north, +x is to the west

@@ -79,6 +79,8 @@ class DetectorMasterCalib(NoExtraFieldsModel):
     name: str
     calib_id: str
     state: str
+    status: str = Field(default="", description="Its state, or else spare, unconfirmed or provisional.")
+    comparison: str = Field(default="", description="How it compares with the calib before it, and what was decided.")
     outcome: str | None = None
     is_overridden: bool = Field(
         default=False, description="Whether it was certified although it did not pass its verification."
@@ -97,6 +99,7 @@ class MasterCalibSet(NoExtraFieldsModel):
     created_at: datetime
     n_inputs: int = Field(description="Number of exposures that were combined, for the detector with the most.")
     states: dict[str, int] = Field(description="Number of detectors by state: certified, rejected, withdrawn.")
+    statuses: dict[str, int] = Field(default_factory=dict, description="Number of detectors by status.")
     outcomes: dict[str, int] = Field(description="Number of detectors by verification outcome.")
     is_in_force: bool = Field(description="Whether any of these calibs would be used for an exposure taken now.")
     detectors: list[DetectorMasterCalib]
@@ -108,4 +111,5 @@ class CalibrationNight(NoExtraFieldsModel):
     day_obs: int
     previous: int | None = Field(default=None, description="Previous night with calibration exposures.")
     next: int | None = Field(default=None, description="Next night with calibration exposures.")
+    readiness: str = Field(default="", description="A sentence on whether the camera is ready for the night.")
     subjects: list[VerifiedItemView] = Field(description="The exposures and calib builds that were verified.")

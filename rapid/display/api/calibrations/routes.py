@@ -14,6 +14,7 @@ from rapid.display.api.calibrations.models import (
     VerificationMatrix,
     VerifiedItemView,
 )
+from rapid.display.api.calibrations.readiness import describe_readiness
 from rapid.display.api.calibrations.verification_views import (
     add_detector_outcomes,
     make_detector_tests,
@@ -26,7 +27,7 @@ from rapid.display.api.routes import DayObs, DetectorId, ExposureId
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.summaries import read_stored_summaries
 from rapid.errors import NotFoundError
-from rapid.stores.results.models import CalibRecord, ExposureSummary
+from rapid.stores.results.models import CalibRecord, CalibState, ExposureSummary
 
 Pipeline = Annotated[str, Path(pattern=r"^[A-Za-z0-9_-]{1,64}$", description="bias, build_bias, ...")]
 MAX_CACHED_MATRICES = 8
@@ -64,7 +65,13 @@ def calibration_routes(archive: NightArchive) -> APIRouter:
                     item, await archive.results(item.exposure_id, pipeline=item.pipeline)
                 )
         nights = sorted(day for day, _ in await reader.query_results(lambda: results.nights(camera)))
+        rejected = await reader.query_results(
+            lambda: results.calibs(camera, state=CalibState.REJECTED, near_night=day_obs)
+        )
+        exposure_ids = {summary.exposure for summary in summaries}
+        unconfirmed = (one for one in rejected if one.standing.awaits_sky and one.build_exposure in exposure_ids)
         return CalibrationNight(
+            readiness=describe_readiness(summaries, unconfirmed_kinds=(calib.kind for calib in unconfirmed)),
             day_obs=day_obs,
             previous=max((day for day in nights if day < day_obs), default=None),
             next=min((day for day in nights if day > day_obs), default=None),
@@ -111,6 +118,12 @@ def calibration_routes(archive: NightArchive) -> APIRouter:
             return results.calibs(camera, kind=kind, state=None, limit=MAX_CALIBS)
 
         calibs = await reader.query_results(read_store)
-        return await asyncio.to_thread(make_master_views, calibs, reader.detector_names, now=datetime.now(UTC))
+        return await asyncio.to_thread(
+            make_master_views,
+            calibs,
+            reader.detector_names,
+            prefers_imported=not reader.camera.replace_imported_calibs,
+            now=datetime.now(UTC),
+        )
 
     return router

@@ -6,6 +6,7 @@ from datetime import datetime
 from typing import Any
 
 from payloads.verification.models import Outcome, Verification, worst_outcome
+from rapid.definitions.calib_admission import Standing
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.times import as_utc
 from rapid.display.api.calibrations.models import (
@@ -166,7 +167,7 @@ def make_detector_tests(verified_item: VerifiedItemView, result: DetectorResult)
 
 
 def make_master_views(
-    calibs: Iterable[CalibRecord], detector_names: Mapping[int, str], *, now: datetime
+    calibs: Iterable[CalibRecord], detector_names: Mapping[int, str], *, now: datetime, prefers_imported: bool = True
 ) -> list[MasterCalibSet]:
     """Return masters grouped by build, newest first.
 
@@ -175,6 +176,10 @@ def make_master_views(
     now
         The current time in UTC, used to find the masters that are in use.
     """
+
+    def rank(calib: CalibRecord) -> tuple[bool, datetime, int]:
+        return prefers_imported and calib.is_from_observatory, calib.valid_from, calib.version
+
     calibs_by_build: dict[tuple[Any, ...], list[CalibRecord]] = {}
     for calib in calibs:
         key = (calib.kind, calib.physical_filter or "", calib.valid_from, calib.version)
@@ -186,7 +191,7 @@ def make_master_views(
             continue
         calib_key = (calib.kind, calib.physical_filter or "", calib.detector)
         previous = newest_valid_calibs.get(calib_key)
-        if previous is None or (calib.valid_from, calib.version) > (previous.valid_from, previous.version):
+        if previous is None or rank(calib) > rank(previous):
             newest_valid_calibs[calib_key] = calib
     in_use_ids = {calib.calib_id for calib in newest_valid_calibs.values()}
     views = [_make_master_view(build_calibs, detector_names, in_use_ids) for build_calibs in calibs_by_build.values()]
@@ -202,15 +207,29 @@ def _make_master_view(
         MasterCalibSet,
         first_calib,
         physical_filter=first_calib.physical_filter or None,
+        valid_to=None if first_calib.standing is Standing.SPARE else first_calib.valid_to,
         created_at=max(calib.created_at for calib in build_calibs),
         n_inputs=max(len(calib.inputs) for calib in build_calibs),
         states=dict(Counter(calib.state.value for calib in build_calibs)),
+        statuses=dict(Counter(calib.status for calib in build_calibs)),
         outcomes=dict(Counter(calib.outcome or "not verified" for calib in build_calibs)),
         is_in_force=any(calib.calib_id in in_use_ids for calib in build_calibs),
         detectors=[
             from_attributes(
-                DetectorMasterCalib, calib, name=detector_names.get(calib.detector, f"detector {calib.detector}")
+                DetectorMasterCalib,
+                calib,
+                name=detector_names.get(calib.detector, f"detector {calib.detector}"),
+                comparison=_describe_admission(calib),
             )
             for calib in build_calibs
         ],
     )
+
+
+def _describe_admission(calib: CalibRecord) -> str:
+    if calib.admission is None:
+        return ""
+    decision = calib.admission.reason
+    if calib.state_reason != decision:
+        decision = f"It was {calib.state.value}: {calib.state_reason or 'no reason was given'}."
+    return f"{calib.admission.comparison} {decision}".strip()

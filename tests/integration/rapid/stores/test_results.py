@@ -16,9 +16,8 @@ from alembic.migration import MigrationContext
 from rapid.errors import BadRecordError, ConfigurationError, LeaseLostError, Retry, StoreError
 from rapid.stores.results import migrations, schema
 from rapid.stores.results.migrations import NEWEST_REVISION
-from rapid.stores.results.models import CalibRecord, DetectorState, DetectorStatus, QuarantineRecord
+from rapid.stores.results.models import IMPORT_NOTE, CalibRecord, DetectorState, DetectorStatus, QuarantineRecord
 from rapid.stores.results.night import iter_summaries
-from rapid.stores.results.registry import IMPORT_NOTE
 from rapid.stores.results.store import open_results
 from tests.integration.rapid.stores.write_together import open_and_write
 from tests.support.fork_server import get_fork_context

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from payloads.isr.calib_check import RowSample
 from payloads.isr.inputs import IsrInputs, make_amp_layout
+from payloads.isr.pixel_sample import SampledCalibs, SampleGrid, read_counts
 from payloads.isr.steps import place_amps, run_steps
 from rapid.definitions.camera.models import Amp, Box
 
@@ -29,5 +29,7 @@ def test_the_sample_equals_the_image_without_calibs(is_in_readout_order):
     place_amps(stack[:, *layout.data.slices], layout, counts)
     if is_in_readout_order:
         counts[:, 40:] = counts[:, :39:-1]
-    sample = RowSample.take(counts, inputs, is_in_readout_order=is_in_readout_order)
-    np.testing.assert_allclose(sample.to_electrons(inputs, planes), planes.image[sample.rows], atol=1e-3)
+    grid = SampleGrid.of(layout, max_cells=9)
+    sample = read_counts(grid, counts, inputs, planes, is_in_readout_order=is_in_readout_order)
+    image = SampledCalibs.of(grid, inputs, faulty_amps=frozenset()).calibrate(sample)
+    np.testing.assert_allclose(image, planes.image[grid.rows][:, grid.columns], atol=1e-3)

@@ -108,18 +108,6 @@ def test_a_glowing_colour_sensor_behind_a_narrow_filter_gets_its_calibs(tmp_path
     assert calibrated_sky(tmp_path, raws) == pytest.approx(200.0 * np.mean(colours), rel=0.05)
 
 
-@pytest.mark.parametrize(("time_s", "is_applied"), [(50.0, True), (600.0, False)])
-def test_darks_of_ten_seconds_are_not_scaled_to_ten_minutes(tmp_path, monkeypatch, time_s, is_applied):
-    monkeypatch.chdir(tmp_path)
-    header_values = {"EGAIN": GAIN, "RDNOISE": NOISE_E, "EXPTIME": time_s}
-    raw = write_raws(tmp_path, "light", 200.0, scan=(0, SCAN), header_values=header_values)[0]
-    camera = load_camera(str(write_new_camera([tmp_path / "light0.fits"])[0].resolve()))
-    calibs, nothing = CertifiedCalibs(), np.zeros((NY, NX), np.float32)
-    calibs.planes["dark"] = CalibPlane("dark", nothing, nothing + (NOISE_E / 10.0) ** 2 / 5, {})
-    result = PipelineRunner().run(raw, pipeline=load_pipeline("quicklook"), camera=camera, calibs=calibs).result
-    assert ("dark" in result.provenance.calibs) is ("dark" in result.provenance.applied) is is_applied
-
-
 def run_verification_test(test: str, raw: RawInput, kind: str, camera, calibs: CertifiedCalibs) -> str:
     runner = PipelineRunner()
     run = runner.run(raw, pipeline=load_pipeline(kind), camera=camera, calibs=calibs)

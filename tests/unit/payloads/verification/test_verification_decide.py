@@ -82,8 +82,12 @@ def test_an_ideal_flat_of_a_thousand_electrons_passes_though_it_has_read_noise()
         ("bias", {"residual_mean_e": 9.0}, "MEAN", Outcome.FAIL),
         ("bias", {"residual_mean_e": -9.0}, "MEAN", Outcome.FAIL),
         ("bias", {"residual_stdev_e": 0.0}, "NOISE", Outcome.FAIL),
-        ("bias", {"residual_stdev_e": 7.0}, "NOISE", Outcome.FAIL),
-        ("bias", {"cr_noise_e": 9.0}, "CR_NOISE", Outcome.FAIL),
+        ("bias", {"residual_stdev_e": 7.0}, "NOISE", Outcome.WARN),
+        ("bias", {"residual_stdev_e": 9.0}, "NOISE", Outcome.FAIL),
+        ("bias", {"cr_noise_e": 9.0}, "CR_NOISE", Outcome.PASS),
+        ("bias", {"cr_noise_e": 4.0}, "CR_NOISE", Outcome.WARN),
+        ("bias", {"read_noise_electron": 11.0, "read_noise_usual_e": 10.5}, "READ_NOISE", Outcome.PASS),
+        ("bias", {"read_noise_electron": 11.0, "read_noise_usual_e": 5.5}, "READ_NOISE", Outcome.FAIL),
         ("bias", {"read_noise_electron": 1.0}, "READ_NOISE", Outcome.FAIL),
         ("bias", {"read_noise_electron": 30.0}, "READ_NOISE", Outcome.FAIL),
         ("bias", {"read_noise_electron": 6.0}, "READ_NOISE_CONSISTENT", Outcome.WARN),
@@ -107,7 +111,7 @@ def test_each_test_detects_its_fault(kind, change, test, outcome):
     [
         pytest.param(0.85, 0.85, Outcome.PASS, id="quieter than its nominal value"),
         pytest.param(1.0, 0.85, Outcome.PASS, id="only the overscan is quieter"),
-        pytest.param(0.85, 1.0, Outcome.WARN, id="only the image is quieter"),
+        pytest.param(0.8, 1.0, Outcome.WARN, id="only the image is quieter"),
         pytest.param(0.05, 0.05, Outcome.FAIL, id="dead"),
     ],
 )
@@ -177,12 +181,12 @@ def test_a_value_that_passes_outside_its_band_reports_the_allowed_error():
     assert (test_result.outcome, test_result.within_uncertainty_note) == (Outcome.PASS, "")
     assert (
         str(test_result)
-        == f"R22_S11 C10 READ_NOISE: pass, {test_result.value:.4g} ± {test_result.uncertainty:.2g} (0.8 to 1.25)"
+        == f"R22_S11 C10 READ_NOISE: pass, {test_result.value:.4g} ± {test_result.uncertainty:.2g} (0.6 to 1.25)"
     )
     outside = test_result.model_copy(update={"value": 1.26, "uncertainty": 0.005})
-    assert str(outside).endswith("pass, 1.26 ± 0.005 (0.8 to 1.25; outside by 2 of its standard errors, 3 are allowed)")
-    warned = outside.model_copy(update={"value": 2.01, "outcome": Outcome.WARN})
-    assert "outside of 0.5 to 2 by 2 of its" in str(warned)
+    assert str(outside).endswith("pass, 1.26 ± 0.005 (0.6 to 1.25; outside by 2 of its standard errors, 3 are allowed)")
+    warned = outside.model_copy(update={"value": 1.71, "outcome": Outcome.WARN})
+    assert "outside of 0.5 to 1.7 by 2 of its" in str(warned)
 
 
 def test_chance_alone_does_not_exceed_a_limit():
@@ -278,7 +282,7 @@ def test_verdicts_roll_up_to_the_exposure():
 
 def test_a_result_lists_twenty_failures_and_counts_the_rest():
     rows = {
-        name: {**row, "residual_mean_e": 9.0, "amp_corner_e": 99.0}
+        name: {**row, "residual_mean_e": 19.0, "amp_corner_e": 99.0}
         for name, row in make_perfect_amp_metrics("bias").items()
     }
     verification = verify_detector(

@@ -99,10 +99,8 @@ def test_a_raw_that_could_not_be_read_is_no_reason_to_build_nothing(results, sta
     early = find_build_inputs(results, CAMERA, "bias", (2026112000005, *INPUT_EXPOSURES))
     assert sorted(early.raws) == [93, 94, 95], "the others are enough"
     late = find_build_inputs(results, CAMERA, "bias", (*INPUT_EXPOSURES, 2026112000005))
-    assert sorted(late.raws) == [93, 94]
-    assert late.unusable_reasons[95] == (
-        f"no usable input in the newest exposure; 2026112000005: {state}: truncated; build it from the others"
-    )
+    assert (sorted(late.raws), late.unusable_reasons) == ([93, 94, 95], {})
+    assert late.usable_exposures[95] == INPUT_EXPOSURES
 
 
 def test_only_requested_detectors_are_reported(results):

@@ -2,7 +2,6 @@
 
 import pytest
 
-from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.head.calibs.missing_calibs import explain_missing_calibs
@@ -20,7 +19,7 @@ def results(tmp_path):
 
 @pytest.fixture
 def camera():
-    return load_camera("LSSTCam").model_copy(update={"headers": HeaderKeys(preset="fits")})
+    return load_camera("LSSTCam").model_copy(update={"has_calibration_groups": False})
 
 
 def test_a_dark_that_does_not_fit_the_night_is_named_with_the_reason(results, camera):

@@ -40,6 +40,7 @@ function remember() {
 function showSubjects() {
   const { subjects } = night;
   const absent = ["bias", "dark", "flat"].filter((kind) => !subjects.some((subject) => subject.kind === kind));
+  setText($("#readiness"), night.readiness ?? "No calibrations show yet whether the camera is ready.");
   setText($("#n-subjects"), String(subjects.length));
   setText($("#absent-kinds"), subjects.length && absent.length ? `(no ${absent.join(" or ")} this night)` : "");
   for (const [id, other] of [["before", night.previous], ["after", night.next]]) {
@@ -122,7 +123,7 @@ async function pickDetector(id) {
   const names = [...new Set(found.tests.map((test) => test.test))];
   const at = new Map(found.tests.map((test) => [`${test.amp ?? ""} ${test.test}`, test]));
   const cell = (test) => (test ? el("td", { class: "num cell", "data-outcome": test.outcome, title: [wordOf(test.outcome), test.uncertainty && `${significant(test.value)} ± ${significant(test.uncertainty)}`, test.error && `fails unless ${test.error}`, test.warn && `warns unless ${test.warn}`, test.reason, test.note].filter(Boolean).join("; ") },
-    `${test.outcome === "pass" ? "" : `${SIGNS[test.outcome]} `}${test.value === null ? DASH : significant(test.value)}${test.value !== null && test.note ? ` ± ${significant(test.uncertainty)}` : ""}`) : el("td", { class: "num" }, ""));
+    `${test.outcome === "pass" ? "" : `${SIGNS[test.outcome]} `}${test.value === null ? DASH : significant(test.value)}${test.value !== null && test.note && test.uncertainty ? ` ± ${significant(test.uncertainty)}` : ""}`) : el("td", { class: "num" }, ""));
   box.replaceChildren(
     el("header", {}, el("h2", {}, `${onlyCcd === null ? found.name : "Tests of the"} ${title(found.subject)} ${found.subject.short_name}`), word(found.outcome), el("a", { href: `/exposure/${exposure}?detector=${id}` }, "Open the exposure"), close),
     found.tests.length ? el("div", { class: "scroll", tabindex: 0 }, el("table", { class: "grid tests" },
@@ -167,7 +168,7 @@ function showMasters() {
       const key = `${one.kind} ${one.physical_filter} ${one.valid_from} ${one.version}`;
       const open = opened.has(key);
       const line = el("tr", { "aria-selected": String(open) }, el("td", {}, one.kind), el("td", {}, one.physical_filter ?? DASH), el("td", {}, shownTai(one.valid_from)), el("td", {}, one.valid_to ? shownTai(one.valid_to) : "no end"), el("td", {}, String(one.version)),
-        el("td", {}, shownTime(one.created_at)), el("td", {}, String(one.n_inputs)), el("td", {}, one.is_in_force ? el("b", {}, `${counts(one.states)}, in use`) : counts(one.states)), el("td", {}, counts(one.outcomes)),
+        el("td", {}, shownTime(one.created_at)), el("td", {}, String(one.n_inputs)), el("td", {}, one.is_in_force ? el("b", {}, `${counts(one.statuses)}, in use`) : counts(one.statuses)), el("td", {}, counts(one.outcomes)),
         el("td", {}, el("button", { type: "button", "aria-expanded": String(open), "aria-label": `CCDs of ${key}`, onclick: () => { if (open) opened.delete(key); else opened.add(key); showMasters(); } }, `${open ? "Hide" : "Show"} ${onlyCcd === null ? "CCDs" : "actions"}`)));
       return open ? [line, el("tr", { class: "detail" }, el("td", { colspan: 10 }, mastersOf(one)))] : [line];
     }) : el("tr", {}, el("td", { colspan: 10, class: "dim" }, "No calib has been built yet"))));
@@ -179,15 +180,15 @@ const shownTime = (iso) => new Date(utcMs(iso)).toISOString().slice(0, 16).repla
 
 function mastersOf(group) {
   const all = (action, title, which) => (which.length ? el("button", { type: "button", "aria-label": `${title} these ${group.kind} calibs`, onclick: () => orderAll(action, group, which) }, `${title} ${which.length === 1 ? "it" : `all ${which.length}`}…`) : null);
-  const inForce = group.detectors.filter((one) => one.state === "certified");
-  const others = group.detectors.filter((one) => one.state !== "certified");
+  const inForce = group.detectors.filter((one) => one.state === "certified" || one.status === "unconfirmed");
+  const others = group.detectors.filter((one) => one.status !== "certified");
   return el("div", { class: "scroll", tabindex: 0 },
     el("p", { class: "buttons" }, all("verify", "Verify", group.detectors), all("certify", "Certify", others), all("reject", "Reject", inForce), all("withdraw", "Withdraw", inForce)),
-    el("table", { class: "grid" }, el("thead", {}, el("tr", {}, ["CCD", "State", "Verification", "Failed tests", "Calib", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
-    el("tbody", {}, group.detectors.map((one) => el("tr", {}, el("td", {}, one.name), el("td", {}, one.is_overridden ? `${one.state}, overridden` : one.state), el("td", {}, word(one.outcome)), el("td", { title: one.failures.join(", ") }, testTitle(one.failures.slice(0, 6).join(", "))), el("td", { class: "mono" }, one.calib_id),
+    el("table", { class: "grid" }, el("thead", {}, el("tr", {}, ["CCD", "State", "Verification", "Failed tests", "Comparison", "Calib", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
+    el("tbody", {}, group.detectors.map((one) => el("tr", {}, el("td", {}, one.name), el("td", {}, one.is_overridden ? `${one.state}, overridden` : one.status), el("td", {}, word(one.outcome)), el("td", { title: one.failures.join(", ") }, testTitle(one.failures.slice(0, 6).join(", "))), el("td", { class: "wrap" }, one.comparison), el("td", { class: "mono" }, one.calib_id),
       el("td", {}, el("button", { type: "button", "aria-label": `Verify ${one.calib_id}`, onclick: () => orderAll("verify", group, [one]) }, "Verify…"), el("button", { type: "button", "aria-label": `Results that used ${one.calib_id}`, onclick: () => showAffected(one) }, "Used by…"),
         one.state === "certified" ? el("button", { type: "button", "aria-label": `Withdraw ${one.calib_id}`, onclick: () => setState(one, "withdrawn", `Withdraw ${one.calib_id}? It will no longer be used.`) }, "Withdraw…")
-          : el("button", { type: "button", "aria-label": `Certify ${one.calib_id}`, onclick: () => setState(one, "certified", `Certify ${one.calib_id} although it did not pass its verification?`) }, "Certify…")))))));
+          : el("button", { type: "button", "aria-label": `Certify ${one.calib_id}`, onclick: () => setState(one, "certified", `Certify ${one.calib_id} although ${["pass", "warn"].includes(one.outcome) ? `it is ${one.status}` : "it did not pass its verification"}?`) }, "Certify…")))))));
 }
 
 async function setState(master, state, question) {

@@ -18,7 +18,7 @@ from rapid.board.dispatch.models import BatchKey, Job, Priority
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
-from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
+from rapid.stores.results.models import CalibRecord, DetectorResult, ExposureSummary, GatherReason
 from rapid.stores.results.store import open_results
 from rapid.worker.child import ChildWorker
 from rapid.worker.messages import ChildSettings
@@ -69,6 +69,8 @@ class Truth:
     """Response of each pixel."""
     dark_rate: np.ndarray | float = 0.03
     """Electron/s."""
+    bias: np.ndarray | float = 0.0
+    """Pattern of the image area [electron]."""
 
 
 @dataclass
@@ -82,14 +84,16 @@ class Lab:
     results_of_build: dict[str, DetectorResult] = field(default_factory=dict)
     tamper: Callable[[int, np.ndarray], np.ndarray] | None = None
     """A function that modifies an exposure's counts before they are written."""
+    day: int = 0
+    """Days since the first one."""
 
     def __post_init__(self) -> None:
         rng = np.random.default_rng(self.seed)
-        names = [amp.name for amp in self.detector.amps]
+        amps = self.detector.amps
         self.truth = Truth(
-            gain={name: 1.5 * (1 + 0.02 * rng.uniform(-1, 1)) for name in names},
-            read_noise={name: 5.5 * (1 + 0.04 * rng.uniform(-1, 1)) for name in names},
-            crosstalk=np.zeros((len(names), len(names))),
+            gain={amp.name: amp.gain * (1 + 0.02 * rng.uniform(-1, 1)) for amp in amps},
+            read_noise={amp.name: amp.read_noise * (1 + 0.04 * rng.uniform(-1, 1)) for amp in amps},
+            crosstalk=np.zeros((len(amps), len(amps))),
         )
 
     @cached_property
@@ -139,7 +143,9 @@ class Lab:
             GROUPID, CURINDEX and MAXINDEX.
         """
         seq_num = len(self.taken) + 1
-        exposure = DAY_OBS * 100_000 + seq_num
+        begin = datetime(2026, 11, 20, 20) + timedelta(days=self.day, seconds=30 * seq_num)  # noqa: DTZ001 - TAI
+        day_obs = int(f"{begin - timedelta(hours=12):%Y%m%d}")
+        exposure = day_obs * 100_000 + seq_num
         rng = np.random.default_rng([self.seed, seq_num])
         det, truth = self.detector, self.truth
         shape = (det.height, det.width)
@@ -156,6 +162,7 @@ class Lab:
                 electrons += rng.poisson(np.maximum(light / N_STEPS * area, 0.0))
         else:
             electrons = rng.poisson(light).astype(np.float64)
+        electrons += truth.bias
         first = det.amps[0]
         stack = np.zeros((len(det.amps), first.raw_height, first.raw_width))
         for index, amp in enumerate(det.amps):
@@ -174,12 +181,12 @@ class Lab:
             counts = self.tamper(exposure, counts)
         planned = PlannedExposure(
             exposure_id=exposure,
-            obs_id=f"LC_O_{DAY_OBS}_{seq_num:06d}",
-            day_obs=DAY_OBS,
+            obs_id=f"LC_O_{day_obs}_{seq_num:06d}",
+            day_obs=day_obs,
             seq_num=seq_num,
             image_type=ImageType(kind),
-            header_type={"spot": "SPOT"}.get(kind, kind.upper()),
-            begin=datetime(2026, 11, 20, 20) + timedelta(seconds=30 * seq_num),  # noqa: DTZ001 - TAI has no zone
+            header_type={"science": "OBJECT"}.get(kind, kind.upper()),
+            begin=begin,
             exposure_time_s=time_s,
             dark_time_s=time_s,
             physical_filter=None if kind in {"bias", "dark"} else "r_57",
@@ -187,6 +194,7 @@ class Lab:
             group_index=group[1] if group else 1,
             group_size=group[2] if group else 1,
             detectors=(DETECTOR,),
+            sees_sky=kind == "science",
         )
         raws = self.folder / "raws"
         raws.mkdir(exist_ok=True)
@@ -219,25 +227,31 @@ class Lab:
 
     def process(self, exposure: int, pipeline: str = "", run: str = "prompt", **config: Any) -> DetectorResult:
         """Run an exposure's pipeline and store its result."""
-        name = pipeline or {"spot": "quicklook"}.get(self.taken[exposure][0].value, self.taken[exposure][0].value)
+        name = pipeline or {"spot": "quicklook", "science": "quicklook"}.get(
+            self.taken[exposure][0].value, self.taken[exposure][0].value
+        )
         result = self.worker.run_job(self._job(exposure, name, (), run, config)).result
         assert result is not None
         self.results.put_result(result)
         return result
 
-    def build(self, kind: str, exposures: list[int], **config: Any) -> DetectorResult:
+    def build(self, kind: str, exposures: list[int], run: str = "prompt", **config: Any) -> DetectorResult:
         """Build a calib; every input is processed first, as in a real night."""
         for exposure in exposures:
             if not self.results.results(exposure, run="prompt"):
                 self.process(exposure)
         job = self._job(
-            exposures[-1], f"build_{kind}", tuple(exposures), "prompt", {f"build_{kind}": config} if config else {}
+            exposures[-1], f"build_{kind}", tuple(exposures), run, {f"build_{kind}": config} if config else {}
         )
         result = self.worker.run_job(job).result
         assert result is not None
         self.results.put_result(result)
         self.results_of_build[kind] = result
         return result
+
+    def build_calib(self, kind: str, exposures: list[int], run: str = "prompt") -> CalibRecord:
+        """Build a calib, and return its record."""
+        return self.results.calib("LabCam", self.build(kind, exposures, run).metrics["calib_id"])
 
     def summarise(self, result: DetectorResult, **info: Any) -> ExposureSummary:
         """Return the summary of an exposure with this one result."""
@@ -258,8 +272,8 @@ class Lab:
         )
 
 
-def make_lab(folder: Path, monkeypatch: Any, **settings: Any) -> Lab:
+def make_lab(folder: Path, monkeypatch: Any, definition: str = CAMERA, **settings: Any) -> Lab:
     """Define the camera in a folder on the camera search path, and return its laboratory."""
-    (folder / "LabCam.yaml").write_text(CAMERA)
+    (folder / "LabCam.yaml").write_text(definition)
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(folder))
     return Lab(folder, **settings)

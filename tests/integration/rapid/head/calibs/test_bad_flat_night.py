@@ -1,7 +1,7 @@
 """A bad flat sequence is found and withdrawn, and the results that used it are reprocessed, with real processes.
 
 In the second flat sequence, one amplifier of one detector gets 20% less light. The master that is built from these flats
-calibrates its own inputs perfectly, and is certified. Only the verification of the single exposures names the amplifier.
+calibrates its own inputs perfectly, and a person certifies it although it is unlike the flat in use.
 """
 
 import hashlib
@@ -230,6 +230,10 @@ def test_a_bad_flat_is_withdrawn_and_only_its_results_are_reprocessed(night: Nig
     night.take(BEFORE)
     night.take(BAD_FLATS, is_bad=True)
     night.wait_until("12 build_flat")
+    (unconfirmed,) = json.loads(night.rapid("calib", "list", "--state", "rejected", "--json"))
+    shown = night.rapid("calib", "show", unconfirmed["calib_id"])
+    assert re.search(r": unconfirmed\n.* leaves an error of .* against .* without a flat", shown), shown
+    night.rapid("calib", "certify", unconfirmed["calib_id"])
     night.take(AFTER)
     night.wait_until("9 +quicklook", "13 +quicklook", "14 +quicklook", "8 build_defects")
 
@@ -252,7 +256,7 @@ def test_a_bad_flat_is_withdrawn_and_only_its_results_are_reprocessed(night: Nig
             )
     flats = json.loads(night.rapid("calib", "list", "--kind", "flat", "--detector", "94", "--json"))
     bad, good = [one["calib_id"] for one in flats]
-    assert [one["state"] for one in flats] == ["certified", "certified"], "a master calibrates its own inputs well"
+    assert [one["state"] for one in flats] == ["certified", "certified"], "the sky does not overrule a person"
     assert flats[0]["inputs"] == [exposure(n) for n in BAD_FLATS]
     used = {n: night.result(n).provenance.calibs["flat"] for n in (*BEFORE, *AFTER)}
     assert used == {9: good, 13: bad, 14: bad}

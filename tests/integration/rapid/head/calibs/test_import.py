@@ -2,11 +2,12 @@
 
 import asyncio
 from contextlib import closing
-from datetime import datetime
+from datetime import datetime, timedelta
 
 import numpy as np
 import pytest
 from astropy.io import fits
+from astropy.table import Table
 from astropy.time import Time
 from lsst.daf.butler import Butler, CollectionType, DatasetRef, DatasetType, FileDataset, Timespan
 from prometheus_client import REGISTRY
@@ -28,6 +29,10 @@ NIGHT = datetime(2026, 11, 21, 3)  # noqa: DTZ001 - TAI has no zone
 IMPORTED_GAIN = 1.9
 
 
+def make_span(*bounds) -> Timespan:
+    return Timespan(*(bound and Time(bound, scale="tai") for bound in bounds))
+
+
 class Observatory:
     """A repository with certified calibs, and the stores of an installation."""
 
@@ -46,7 +51,7 @@ class Observatory:
         butler.collections.redefine_chain(f"{self.camera.name}/calib", ["new", "old"])
         open_results(str(folder / "results.sqlite")).close()
 
-    def certify(self, kind, level, *, collection="new", since="2026-11-01", until=None, shape=None, **cards) -> None:
+    def certify(self, kind, level, *, collection="new", since="2026-11-01", until=None, shape=None, **cards):
         data_id = {"instrument": self.camera.name, "detector": self.detector.id}
         data_id |= {"physical_filter": "r_57", "band": "r"} if kind == "flat" else {}
         dataset_type = DatasetType(
@@ -58,24 +63,29 @@ class Observatory:
         image = np.full(shape or (self.detector.height, self.detector.width), level, np.float32)
         image[0, 0] = np.nan
         path = self.folder / f"{kind}-{collection}-{since}.fits"
-        fits.HDUList([primary, fits.ImageHDU(image, name="IMAGE"), fits.ImageHDU(0 * image, name="MASK")]).writeto(path)
+        hdus = [fits.ImageHDU(image, name="IMAGE"), fits.ImageHDU(0 * image, name="MASK")]
+        if kind == "defects":
+            hdus = [
+                fits.table_to_hdu(Table(rows=[(5, 2, 1, 30), (40, 9, 3, 2)], names=("x0", "y0", "width", "height")))
+            ]
+        fits.HDUList([primary, *hdus]).writeto(path)
         ref = DatasetRef(dataset_type, data_id, run=f"{collection}/{since}")
         self.butler.collections.register(ref.run)
         # The formatter of the Science Pipelines is not installed; an import never uses it.
         formatter = "rapid.outside.butler.formatters.RawFormatter"
         self.butler.ingest(FileDataset(str(path), [ref], formatter=formatter), transfer="copy")
-        span = Timespan(*(bound and Time(bound, scale="tai") for bound in (since, until)))
-        self.butler.registry.certify(collection, [ref], span)
+        self.butler.registry.certify(collection, [ref], make_span(since, until))
+        return ref
 
     def run_import(self, *words: str, label: str = ""):
         given = ["--camera", self.camera.name, "--data", str(self.folder), "--at", NIGHT.isoformat()]
         return CliRunner().invoke(app, ["calib", "import", label or str(self.folder / "repo"), *given, *words])
 
-    def levels(self, kind: str) -> list[float] | None:
+    def levels(self, kind: str, at: datetime = NIGHT) -> list[float] | None:
         """Return the level in each amplifier of the calib that an exposure of the night gets."""
         with closing(open_results(str(self.folder / "results.sqlite"))) as results:
             store = CalibStore(self.folder / "calibs", results)
-            record = store.choose(self.camera.name, self.detector.id, kind, at=NIGHT, physical_filter="r_57")
+            record = store.choose(self.camera.name, self.detector.id, kind, at=at, physical_filter="r_57")
             image = record and store.load(record).image
         return record and [float(np.median(image[amp.trimmed.slices])) for amp in self.detector.amps]
 
@@ -104,7 +114,7 @@ def test_the_calibs_that_a_pipeline_would_use_are_imported_in_our_units(observat
     assert first.exit_code == 0, first.output
     assert observatory.levels("bias") == pytest.approx(2.0 * gains)
     assert observatory.levels("dark") == pytest.approx(0.02 * gains / their_gains)
-    assert observatory.levels("flat") == pytest.approx(gains / their_gains / np.median(gains / their_gains), rel=0.04)
+    assert observatory.levels("flat") == pytest.approx(0.8 * gains / their_gains)
     assert len(first.stdout.splitlines()) == 3
     assert observatory.run_import().stdout == first.stdout, "a second import makes no new versions"
 
@@ -178,6 +188,42 @@ def test_a_calib_that_a_person_has_rejected_stays_out_and_its_predecessor_serves
         newest, _ = results.calibs(observatory.camera.name)
         results.set_calib_state(newest.camera, newest.calib_id, CalibState.REJECTED, author="ann")
     assert (follow(), observatory.levels("bias")) == (0, earlier_levels)
+
+
+def test_defects_are_imported_as_a_mask(observatory, follow):
+    observatory.certify("defects", 0)
+    assert follow() == 1
+    with closing(open_results(str(observatory.folder / "results.sqlite"))) as results:
+        (record,) = results.calibs(observatory.camera.name, kind="defects")
+        mask = CalibStore(observatory.folder / "calibs", results).load(record).image != 0
+    assert (mask.sum(), mask[2:32, 5].all(), mask[9:11, 40:43].all()) == (36, True, True)
+
+
+@pytest.mark.parametrize(("level", "expected"), [(0.7, 0.7), (30_000.0, 1.0)], ids=["vignetted", "not normalised"])
+def test_a_flat_keeps_its_level_relative_to_the_focal_plane(observatory, follow, level, expected):
+    observatory.certify("flat", level, **{"LSST ISR UNITS": "electron"})
+    follow()
+    np.testing.assert_allclose(observatory.levels("flat"), expected, rtol=1e-5)
+
+
+def test_a_validity_is_extended_and_shortened_with_that_in_the_repository(observatory, follow):
+    ref, registry = observatory.certify("bias", 1.0, until="2026-11-25"), observatory.butler.registry
+    follow()
+    for until, is_valid in ((None, True), ("2026-11-23", False)):
+        registry.decertify("new", "bias", make_span(None, None))
+        registry.certify("new", [ref], make_span("2026-11-01", until))
+        assert (follow(), follow()) == (1, 0)
+        assert (observatory.levels("bias", NIGHT + timedelta(days=9)) is not None) is is_valid
+
+
+@pytest.mark.parametrize("successor", [{"since": "2026-11-21T04:00:00"}, {"collection": "old", "since": "2026-11-10"}])
+def test_a_successor_is_there_when_its_time_comes_and_not_before(observatory, follow, successor):
+    gains = np.array([amp.gain for amp in observatory.detector.amps])
+    observatory.certify("bias", 1.0, until="2026-11-21T04:00:00")
+    observatory.certify("bias", 2.0, **successor)
+    assert (follow(), follow()) == (2, 0)
+    assert observatory.levels("bias", NIGHT + timedelta(minutes=59)) == pytest.approx(gains)
+    assert observatory.levels("bias", NIGHT + timedelta(minutes=60)) == pytest.approx(2.0 * gains)
 
 
 async def test_the_publish_role_imports_calibs_in_shadow_mode(observatory, monkeypatch):

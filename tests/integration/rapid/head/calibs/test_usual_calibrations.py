@@ -174,3 +174,37 @@ def test_good_calibs_are_not_blamed_for_the_sky_or_the_camera(small_night, judge
     assert {judged.exposures[name].calibs for name in skies} == {("bias", "dark", "flat")}
     problems = {name: judged.calibrate(name).metrics.get("calib_problem") for name in skies}
     assert problems == dict.fromkeys(skies) | {"no light": "The master dark makes the sky negative (-8 e⁻)"}
+
+
+def test_new_dust_is_corrected_in_the_same_night_although_the_flats_are_taken_at_dawn(small_night, judge):
+    dusty = RESPONSE * (1 - 0.12 * (np.hypot(X - 100, Y - 110) < 25))
+    small_night.biases()
+    small_night.darks()
+    small_night.flats(-260 - DAY)
+    small_night.light(response=dusty)
+    small_night.flats(330, dusty)
+    judged = judge()
+    assert_calibrated(judged.calibrate("light").image, dusty)
+    verdicts = [exposure.verdict for exposure in judged.exposures.values()]
+    assert [verdict.text for verdict in verdicts if verdict.judgement == "bad"] == []
+
+
+def test_a_wandering_pedestal_and_a_hot_column_leave_biases_good(tmp_path, judge):
+    night = SmallNight(tmp_path / "raws", overscan_px=32)
+    for minute in (-300 - DAY, -300):
+        for n, pedestal_e in enumerate((3.0, 3.6, 4.0, 2.6)):
+            night.write(f"bias{minute}_{n}", minute + n, "BIAS", 0.0, pedestal_e + 20_000 * (X == 77))
+    night.light(sky_e=SKY_E + 20_000 * (X == 77), response=1.0)
+    judged = judge()
+    assert judged.exposures.pop("light").calibs == ("bias",)
+    assert [
+        exposure.verdict.text for exposure in judged.exposures.values() if exposure.verdict.judgement != "good"
+    ] == []
+
+
+def test_flats_that_are_typed_as_sky_give_a_master(small_night, judge):
+    small_night.biases()
+    small_night.darks()
+    small_night.series("Light Frame", -260, 2.0, 20_000 * RESPONSE, OBJECT="sky_flatL")
+    small_night.light(OBJECT="Flat Galaxy")
+    assert_calibrated(judge().calibrate("light").image)

@@ -110,3 +110,15 @@ async def test_a_dark_waits_for_biases_of_which_there_are_only_partial_summaries
     assert await built() == {"build_bias"}
     await stage.work()
     assert await built() == {"build_bias", "build_dark"}
+
+
+async def test_a_series_whose_master_was_requested_is_not_built_again(stage):
+    for seq_num in (1, 2, 3):
+        await stage.take(seq_num, "bias", group_id="b", group_size=3)
+    await stage.work()
+    first = add(stage, "first", inputs=[exposure(2), exposure(3)], is_requested=True)
+    for detector in stage.camera.detectors[1:]:
+        record = first.model_copy(update={"calib_id": detector.name, "detector": detector.id})
+        stage.results.add_calib(lambda _, record=record: record)
+    await CalibBuilder(stage.context)._enqueue_due_builds(DAY_OBS)
+    assert {key.pipeline for key in await stage.board.recent()} == {"bias"}

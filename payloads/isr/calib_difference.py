@@ -1,0 +1,220 @@
+"""Measure how two calibs of a kind differ, and which of them an image of the sky supports.
+
+If the new calib is right, an image that was calibrated with the old one shows their difference. The difference is split
+into single pixels, patches and a smooth part, because the sky hides each in another way: by noise, by stars and nebulae,
+and by its gradient. No image can show an even level, which looks like more sky.
+"""
+
+import math
+from dataclasses import dataclass
+from functools import cached_property
+from typing import NamedTuple
+
+import cv2
+import numpy as np
+
+from payloads import quantiles
+from payloads.isr.pixel_sample import (
+    SHARPENED_VARIANCE,
+    Sample,
+    SampledCalibs,
+    SampleGrid,
+    measure_mean_square,
+    measure_median,
+    measure_scatter,
+)
+
+MAX_CELLS = 128
+"""Number of cells along each axis in which two calibs are compared. It resolves the shadows of dust."""
+
+SMOOTHING_FRACTION = 1 / 16
+"""Standard deviation of the Gaussian that separates patches from the smooth part, as a fraction of the image's side."""
+
+MIN_FEATURE_SIGMA = 5.0
+"""Significance from which a pixel or a patch of the difference is more than the noise of the calibs."""
+MIN_CHANGED_PIXELS = 10
+MIN_SOURCE_SIGMA = 3.0
+
+PATCH_WEIGHT = 4.0
+"""Weight of the patches' mean square. Unlike noise they do not average out in a star, and no background fit removes them."""
+
+MIN_DECISION_SIGMA = 3.0
+MIN_DECISIVE_FRACTION = 0.05
+"""Fraction of the difference that the sky must show clearly for a decision."""
+
+
+class _Vote(NamedTuple):
+    """What the sky says of one part of the difference.
+
+    Attributes
+    ----------
+    weight
+        The part's mean square [electron squared].
+    amplitude, error
+        How strongly it shows with the old calib: 1 if the new one is right, and 0 if the old one is.
+    """
+
+    weight: float = 0.0
+    amplitude: float = 0.5
+    error: float = math.inf
+
+    @property
+    def expected_gain(self) -> float:
+        """By how much the new calib is expected to lower the mean square error.
+
+        The error is doubled, because the structure of the sky is far from Gaussian.
+        """
+        log_odds = (self.amplitude - 0.5) / (2.0 * self.error) ** 2
+        return self.weight * math.tanh(log_odds / 2.0)
+
+    @property
+    def is_clear(self) -> bool:
+        """Whether it tells the two calibs apart."""
+        return min(abs(self.amplitude - 0.5), 0.5) > MIN_DECISION_SIGMA * self.error
+
+
+@dataclass(frozen=True)
+class CalibDifference:
+    """What an old calib leaves in an image if a new one is right.
+
+    Attributes
+    ----------
+    pixels
+        In electrons, or for flats as a fraction of the sky.
+    level_rise
+        By how much the new calib is further from zero than the old one, all over the image [electron]. Light only adds
+        charge, so a series that comes closer to zero is not in doubt.
+    """
+
+    grid: SampleGrid
+    pixels: Sample
+    is_relative: bool
+    level_rise: float = 0.0
+
+    @classmethod
+    def between(cls, grid: SampleGrid, kind: str, *, new: SampledCalibs, old: SampledCalibs) -> "CalibDifference":
+        """Return the difference of two sets of corrections that have other calibs of one kind."""
+        if kind == "flat":
+            ratio = new.response / old.response
+            levels = _measure_colour_levels(ratio)
+            ratio /= np.where(levels > 0, levels, np.float32(1))
+            return cls(grid, np.asarray(ratio - 1, dtype=np.float32), is_relative=True)
+
+        new_offset, old_offset = new.offset, old.offset
+        pixels = new_offset - old_offset
+        if abs(measure_median(new_offset)) <= abs(measure_median(old_offset)):
+            return cls(grid, pixels, is_relative=False)
+        low, high = quantiles.percentiles(_smooth(_fill(grid.measure_levels(pixels))), 5, 95)
+        return cls(grid, pixels, is_relative=False, level_rise=max(low, -high, 0.0))
+
+    @cached_property
+    def _levels(self) -> Sample:
+        return self.grid.measure_levels(self.pixels)
+
+    @cached_property
+    def _parts(self) -> tuple[Sample, Sample]:
+        smooth, patches = _split(self._levels)
+        return smooth, patches * (np.abs(patches) > MIN_FEATURE_SIGMA * measure_scatter(patches))
+
+    @property
+    def smooth_variance(self) -> float:
+        """The variance of the smooth part, as from a shadow or from stray light."""
+        return measure_mean_square(self._parts[0])
+
+    @property
+    def patch_variance(self) -> float:
+        """The mean square of the significant patches, as from dust."""
+        return measure_mean_square(self._parts[1])
+
+    def is_shown_by(self, image: Sample, *, level_tolerance_e: float) -> bool | None:
+        """Return whether a sky image that was calibrated with the old calib supports the new one; None if it cannot tell."""
+        sky = _measure_colour_levels(image)
+        scale = max(float(sky.mean()), 0.0) if self.is_relative else 1.0
+        image = image - sky
+        levels = self.grid.measure_levels(image)
+        if np.isfinite(levels + self._levels).mean() < 0.5:
+            return None
+
+        smooth, patches = _split(_mask_sources(levels, scale * self._levels))
+        patch_vote = _vote_on_cells(scale * self._parts[1], patches)
+        votes = (
+            _vote_on_cells(scale * self._parts[0], smooth),
+            patch_vote._replace(weight=PATCH_WEIGHT * patch_vote.weight),
+            _vote_on_pixels(scale * self.grid.sharpen(self.pixels), self.grid.sharpen(image)),
+        )
+
+        unseen = max(self.level_rise - level_tolerance_e, 0.0) ** 2
+        is_better = sum(vote.expected_gain for vote in votes) > unseen
+        support = sum(vote.weight for vote in votes if vote.is_clear and (vote.amplitude > 0.5) == is_better)
+        total = sum(vote.weight for vote in votes) + unseen
+        return is_better if support > MIN_DECISIVE_FRACTION * total else None
+
+
+def _measure_colour_levels(sample: Sample) -> Sample:
+    """Return a row with the medians of the even and of the odd columns, which differ in a colour sensor."""
+    levels = np.array([measure_median(sample[::4, first::2]) for first in (0, 1)], dtype=np.float32)
+    return np.tile(levels, sample.shape[1] // 2)
+
+
+def _fill(levels: Sample) -> Sample:
+    return np.where(np.isfinite(levels), levels, np.float32(measure_median(levels)))
+
+
+def _smooth(levels: Sample) -> Sample:
+    sigma_y, sigma_x = (SMOOTHING_FRACTION * side for side in levels.shape)
+    return np.asarray(cv2.GaussianBlur(levels, (0, 0), sigma_x, sigmaY=sigma_y), dtype=np.float32)
+
+
+def _split(levels: Sample) -> tuple[Sample, Sample]:
+    """Return the smooth part of the cells' levels about its mean, and the rest. Both are NaN where a level is."""
+    is_valid = np.isfinite(levels)
+    if not is_valid.any():
+        return levels, levels
+
+    # A plane is taken out first, because smoothing would turn a gradient into patches along the edges.
+    design = np.dstack((np.ones(levels.shape), *np.indices(levels.shape)))
+    plane = design @ np.linalg.lstsq(design[is_valid], levels[is_valid], rcond=None)[0]
+    curved = (levels - plane).astype(np.float32)
+    patches = curved - _smooth(np.asarray(cv2.medianBlur(_fill(curved), 3), dtype=np.float32))
+    smooth = levels - patches
+    return smooth - smooth[is_valid].mean(), patches
+
+
+def _mask_sources(levels: Sample, difference: Sample) -> Sample:
+    """Return the levels of an image with NaN in the cells that stand out with the old calib and with the new one."""
+    levels = levels + np.float32(0) * difference
+    for _ in range(2):  # Bright sources hide the faint ones from the first pass.
+        with_old, with_new = _split(levels)[1], _split(levels - difference)[1]
+        scatter = min(measure_scatter(with_old), measure_scatter(with_new))
+        levels[np.minimum(with_old, with_new) > MIN_SOURCE_SIGMA * scatter] = np.nan
+    return levels
+
+
+def _vote_on_cells(pattern: Sample, image: Sample) -> _Vote:
+    """Fit a pattern to an image. The error is the scatter of the same fit to all shifted copies of what remains."""
+    weight = measure_mean_square(pattern)
+    is_valid = np.isfinite(pattern + image)
+    template = np.where(is_valid, pattern, 0.0).astype(np.float64)
+    if not (norm := float(np.sum(template**2))):
+        return _Vote(weight)
+
+    values = np.where(is_valid, image, 0.0)
+    amplitude = float(np.sum(values * template)) / norm
+    residual = values - (amplitude > 0.5) * template
+    shifted = np.fft.irfft2(np.fft.rfft2(residual) * np.fft.rfft2(template).conj(), template.shape) / norm
+    return _Vote(weight, amplitude, max(float(shifted.std()), 1e-6))
+
+
+def _vote_on_pixels(pattern: Sample, image: Sample) -> _Vote:
+    """Compare the pixels that have changed, such as new hot ones."""
+    is_valid = np.isfinite(pattern + image)
+    is_changed = is_valid & (np.abs(pattern) > MIN_FEATURE_SIGMA * measure_scatter(pattern[::4]))
+    if np.count_nonzero(is_changed) < MIN_CHANGED_PIXELS:
+        return _Vote()
+
+    changes, values = pattern[is_changed], image[is_changed]
+    weight = float(np.sum(changes**2)) / SHARPENED_VARIANCE / int(np.count_nonzero(is_valid))
+    ratios = values / changes
+    amplitude = quantiles.median(ratios)
+    error = math.sqrt(math.pi / 2 / len(ratios)) * measure_scatter(ratios - amplitude)
+    return _Vote(weight, amplitude, max(error, 1e-6))

@@ -1,0 +1,36 @@
+"""Say in one sentence whether a night's calibrations show a camera that is ready."""
+
+from collections.abc import Iterable
+
+from payloads.verdict.verdict import Judgement, Verdict
+from rapid.definitions.calib_admission import COMPARED_KINDS
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.stores.results.models import ExposureSummary
+
+
+def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kinds: Iterable[str]) -> str:
+    """Return the sentence. Only the newest exposure or master of each kind and filter counts, so a repetition mends it."""
+    newest: dict[str, Verdict] = {}
+    for summary in sorted(summaries, key=lambda one: (one.exposure, is_calib_build_pipeline(one.pipeline))):
+        # The exposures of a surprising series say more than its master, which agrees with them.
+        is_telling = summary.pipeline.endswith(summary.image_type) and "calib_change" not in summary.metrics
+        if (
+            summary.image_type in COMPARED_KINDS
+            and is_telling
+            and summary.verdict
+            and not summary.purpose.is_experiment
+        ):
+            physical_filter = summary.metadata.physical_filter if summary.image_type == "flat" else None
+            newest[" in ".join(filter(None, (summary.image_type, physical_filter)))] = summary.verdict
+    if not newest:
+        return "No calibrations of this night show whether the camera is ready."
+
+    for name, verdict in newest.items():
+        if verdict.judgement is Judgement.BAD:
+            return f"The camera may not be ready, because the last {name} has failed. {verdict.reason}"
+    for name, verdict in newest.items():
+        if verdict.judgement is Judgement.CANNOT_TELL:
+            return f"It is not known whether the camera is ready, because the last {name} is not fully verified."
+    if kinds := " and ".join(sorted(set(unconfirmed_kinds))):
+        return f"The camera is ready with its earlier calibs, while the new {kinds} must still be confirmed."
+    return f"The camera is ready: its last calibrations ({', '.join(newest)}) show no fault."
