@@ -35,6 +35,7 @@ TINY_RUNS = {
     "accuracy": TinyRun("--n 1", needs="danish batoid", is_forked=False),
     "active_optics": TinyRun("--exposures 1 --stars 1000", needs="lsst danish", is_forked=False),
     "affected": TinyRun("--days 3 --per-day 1 --busy 2", is_forked=False),
+    "calib_alerts": TinyRun("--days 2 --scale-down 32 --drawn-ccds 2 --faults 0", is_forked=False),
     "calibs": TinyRun("--ccds 1 --frames 3 3 3 --workers 1", n_roles=5),
     "ccdproc": TinyRun("{frames}", needs="ccdproc"),
     "combine": TinyRun("--frames 5 --rows 32", needs="ccdproc", is_forked=False),
