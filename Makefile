@@ -11,7 +11,7 @@ LOADED := rapid.system.run, rapid.head.role, rapid.gather.role, rapid.gather.plo
           rapid.display.app, astropy.coordinates, astropy.wcs, scipy.optimize, galsim, danish
 
 .DEFAULT_GOAL := help
-.PHONY: image-check help install demo docs reference manifests wheel screenshots quick test test-long edges stack-test cluster-test rehearsal coverage lint bench bench-focal-plane chaos mutants lock clean
+.PHONY: image-check help install demo docs reference manifests wheel screenshots quick test test-long edges stack-test cluster-test rehearsal neighbours skies coverage lint bench bench-focal-plane chaos mutants lock clean
 
 help: ## Show the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 14
@@ -81,6 +81,12 @@ cluster-test: install ## A night of failures and upgrades on two real nodes of K
 
 rehearsal: install ## A night of the Helm chart with the summit's own programs (ARGS=processes needs no root and no cluster)
 	@$(BIN)/python -m tests.rehearsal $(ARGS)
+
+neighbours: install ## The tests with the real OCPS, MTAOS, RubinTV and ConsDB, which it downloads; a skip fails
+	@$(BIN)/python -m tests.neighbours $(ARGS)
+
+skies: install ## Score the verdicts on real frames, which it downloads (ARGS="--copies FOLDER" uses existing ones)
+	@$(BIN)/python -m tests.skies $(ARGS)
 
 # The path is absolute, because forked commands run in other folders.
 coverage: export COVERAGE_FILE = $(CURDIR)/.coverage

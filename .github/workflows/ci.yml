@@ -40,7 +40,19 @@ jobs:
           persist-credentials: false
       - name: Let git use the checkout, which belongs to the runner's user
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      # With it, the tests install Helm, Valkey and a control plane of Kubernetes from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: .ci/run
+      - name: Check that the tests of the chart had Helm
+        run: ~/.cache/rapid-programs/bin/helm version
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: test-times
+          path: build/test-times
 
   wheel:
     runs-on: ubuntu-24.04

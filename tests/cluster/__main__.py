@@ -1,7 +1,7 @@
 """`make cluster-test`: build the images, then run `tests.cluster.scenarios` isolated from the rest of the machine.
 
 The tests get their own network, mounts and processes, and a limit on memory; all that they start ends with them. Arguments go to
-pytest. With ``--if-installed`` first, nothing is installed, and nothing is run on a machine that lacks a program.
+pytest.
 """
 
 import fcntl
@@ -95,20 +95,19 @@ def main(
         [str(Path(sys.executable).parent), os.environ["PATH"], str(PROGRAMS / "bin"), "/usr/sbin"]
     )
     os.umask(0o022)  # pods read our files as other users
-    is_optional = arguments[:1] == ["--if-installed"]
-    if not is_optional and os.geteuid() == 0:
+    if os.geteuid() == 0:
         install_from_debian([DEBIAN[name] for name in missing_programs(list(DEBIAN))])
         install_from_conda_forge([CONDA_FORGE[name] for name in missing_programs(list(CONDA_FORGE))])
     if missing := ["root"] if os.geteuid() else missing_programs([*DEBIAN, *CONDA_FORGE]):
         print(f"The tests on two nodes of Kubernetes did not run. They need {', '.join(missing)}.")
-        return 0 if is_optional else 1
+        return 1
     LAYERS.mkdir(parents=True, exist_ok=True)
     with LAYERS.with_name("lock").open("w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # one cluster on a machine
         fill_store(make_images())
         remove_old_layers()
         try:
-            if status := run_scenarios([scenarios, *arguments[is_optional:]], memory_bytes):
+            if status := run_scenarios([scenarios, *arguments], memory_bytes):
                 keep_logs()
         finally:
             shutil.rmtree(RUN, ignore_errors=True)

@@ -37,10 +37,10 @@ def find_clone(folder: Path, repository: str, commit: str) -> Path:
     raise SystemExit(f"{folder} has no clone of {repository} with the commit {commit}")
 
 
-def prepare(folder: Path) -> dict[str, str]:
+def prepare(folder: Path, sources: dict[str, tuple[str, str]] = SOURCES) -> dict[str, str]:
     """Export each program's code and install its packages, unless that is done; return the `VARIABLES`."""
     variables = {}
-    for name, (repository, commit) in SOURCES.items():
+    for name, (repository, commit) in sources.items():
         checkout = PREPARED / f"{name.lower()}-{commit}"
         python, done = checkout / "venv/bin/python", checkout / "prepared"
         if not done.exists():
