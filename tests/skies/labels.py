@@ -64,7 +64,7 @@ class FrameSet(FrozenModel):
     instrument: str
     credit: Credit
     labels: Literal["model-labelled"]
-    camera_edits: dict[str, float | str | None] = Field(default_factory=dict)
+    camera_edits: dict[str, object] = Field(default_factory=dict)
     median_fwhm_px: float | None = None
     max_alerts: int | None = None
     frames: tuple[Frame, ...]
