@@ -19,14 +19,14 @@ ccd_types:
     rows:
       - {amps: [C10, C11, C12, C13, C14, C15, C16, C17], row: 1, columns: ascending, flip_x: true, flip_y: true}
       - {amps: [C07, C06, C05, C04, C03, C02, C01, C00], row: 0, columns: descending, flip_x: false, flip_y: false}
-    electronics: {gain: 1.48, read_noise: 5.4, saturation_e: 140000}
+    electronics: {gain: 1.48, read_noise: 5.4, saturation_e: 168000}
   ITL:
     pixel_mm: 0.01
     amp: {data_width: 509, data_height: 2000, serial_prescan: 3, serial_overscan: 64, parallel_overscan: 48}
     rows:
       - {amps: [C10, C11, C12, C13, C14, C15, C16, C17], row: 1, columns: ascending, flip_x: true, flip_y: true}
       - {amps: [C07, C06, C05, C04, C03, C02, C01, C00], row: 0, columns: descending, flip_x: true, flip_y: false}
-    electronics: {gain: 1.67, read_noise: 6.4, saturation_e: 126000}
+    electronics: {gain: 1.67, read_noise: 6.4, saturation_e: 166000}
 
 # This stand tests rafts of both vendors. The usual type is given here. If CCD_MANU, LSST_NUM or the size of the segments
 # in a raw belong to another one of `other_types`, the raw is read as that type.

@@ -45,9 +45,9 @@ ccd_types:
       - {amps: [C10, C11, C12, C13, C14, C15, C16, C17], row: 0, columns: descending, flip_x: true, flip_y: true}
 
 detectors: lsstcam_detectors.csv
-# Gain [electron/ADU], read noise [electron] and saturation [electron] of every amp. The observatory's table gives no
-# unit for saturation. It is electrons: the median E2V amp has 1.40e5 at a gain of 1.48, which as ADU would be 2.1e5
-# electrons, beyond the full well of 1.75e5 that these CCDs were specified not to exceed.
+# Gain [electron/ADU], read noise [electron] and saturation [electron] of every amp. The observatory's table (obs_lsst) has
+# the saturation in ADU including the bias, which is how imSim reads it. It is converted with a bias of 26,500 ADU: typical of
+# E2V amps, and high for ITL amps. Dead amps, which list only their bias, have the median of their CCD.
 amps: lsstcam_amps.csv
 
 known_faults:

@@ -28,7 +28,7 @@ ccd_types:
     rows:
       - {amps: [C10, C11, C12, C13, C14, C15, C16, C17], row: 1, columns: ascending, flip_x: true, flip_y: true}
       - {amps: [C07, C06, C05, C04, C03, C02, C01, C00], row: 0, columns: descending, flip_x: true, flip_y: false}
-    electronics: {gain: 1.67, read_noise: 6.4, saturation_e: 126000}
+    electronics: {gain: 1.67, read_noise: 6.4, saturation_e: 166000}
 
 detectors:
   - {id: 0, name: R22_S00, physical_type: ITL, vendor: ITL, serial: ITL-3800C-229, x_mm: -42.26, y_mm: -42.26}

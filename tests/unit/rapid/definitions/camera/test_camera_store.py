@@ -98,10 +98,10 @@ def test_amps_tile_every_detector_exactly_once_and_fit_their_raw_segment(name):
 
 def test_saturation_is_adu_above_bias_and_within_the_converters_range(lsstcam):
     levels = [amp.saturation for d in lsstcam.detectors for amp in d.amps]
-    assert min(levels) > 10_000  # one amp of 3216 is known to fill early
+    assert min(levels) > 40_000
     assert max(levels) < 2**18
     e2v = np.median([amp.saturation * amp.gain for d in lsstcam.detectors if d.vendor == "E2V" for amp in d.amps])
-    assert e2v == pytest.approx(140_000, rel=0.02)
+    assert e2v == pytest.approx((140_000 - 26_400) * 1.48, rel=0.02)  # The source has ADU, with the bias.
 
 
 @pytest.mark.parametrize(
