@@ -72,6 +72,8 @@ class Installation:
                     urls[match[1]] = match[2]
                 if line.startswith("Ctrl-C"):
                     break
+            else:
+                raise RuntimeError("rapid up has ended during its start")
             self.environment["RAPID_REDIS_URL"] = urls.get("redis") or urls["board"]  # the label of earlier versions
             yield urls["display"]
         finally:

@@ -105,6 +105,11 @@ class _Observer:
         threading.Event().wait(pause_s)
         wait_until(lambda: self._read_final_verdict(exposure), f"the verdict on {file.name}", interval_s=POLL_S)
 
+    def wait_for_hindsight(self) -> None:
+        """Wait until every night is settled, as its export does."""
+        for night in self._get("nights"):
+            self._client.get(f"nights/{night['day_obs']}/csv").raise_for_status()
+
     def read_answer(self, exposure: int) -> Answer:
         """Return the final verdict on an exposure."""
         response = wait_until(lambda: self._read_final_verdict(exposure), "a final verdict", interval_s=POLL_S)
@@ -157,6 +162,7 @@ def observe(frame_set: FrameSet, files: Sequence[Path], folder: Path) -> tuple[l
         observer = _Observer(system, client)
         for frame, file in zip(frame_set.frames, files, strict=True):
             observer.deliver(file, frame.pause_s)
+        observer.wait_for_hindsight()
 
         if frame_set.max_alerts is None:
             return list(map(observer.read_answer, observer.exposures)), 0

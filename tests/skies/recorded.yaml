@@ -1,0 +1,714 @@
+amateur_clipped_sky:
+  Kocab.fits: good
+amateur_colour:
+  Light_1069.fits: good
+  Light_1254.fits: good
+amateur_defocused:
+  ngc4535-autofocus1.fits: bad
+amateur_faint_rings:
+  M13_blue_0001.fits: cannot_tell
+amateur_spectrum:
+  Betelgeuse.fit: cannot_tell
+arcsat_bright_star:
+  43Bet_Com_z_20250602_033902.fits: good
+arcsat_narrow_band:
+  Cats_Eye_Nebula_H-Alpha_20250601_070015.fits: usable
+arcsat_no_dark_yet:
+  M13_sdss_r_20190503_084324.fits: good
+  M13_sdss_r_20190503_085306.fits: good
+  M13_sdss_r_20190503_091741.fits: good
+arcsat_stuck_airmass:
+  XO1-b_z_20250602_041008.fits: good
+  XO1-b_z_20250602_043233.fits: usable
+  XO1-b_z_20250602_045253.fits: good
+  XO1-b_z_20250602_045514.fits: good
+  XO1-b_z_20250602_045623.fits: bad
+  XO1-b_z_20250602_050433.fits: bad
+  XO1-b_z_20250602_052140.fits: good
+  XO1-b_z_20250602_054558.fits: good
+  XO1-b_z_20250602_060822.fits: bad
+auxtel_donut:
+  1579925613-16Pup_intra-0-1.fits: bad
+clea_focus_drift:
+  ELE_04.FTS: usable
+college_mars:
+  1_Mars_120.FIT.gz: usable
+  2_Mars_120.FIT.gz: bad
+  3_Mars_120.FIT.gz: usable
+  4_Mars_120.FIT.gz: bad
+  5_Mars_120.FIT.gz: bad
+  M42_30_1.FIT.gz: usable
+collimation_donut:
+  file.fits: bad
+lco_asteroid_trails:
+  neoexchange_banzai_test_frame.fits.fz: usable
+lco_dark_u_sky:
+  coj0m405-kb97-20170817-0382-e91.fits.fz: good
+  coj0m405-kb97-20170819-0518-e91.fits.fz: usable
+lco_lopsided_donuts:
+  ogg0m404-kb82-20170815-1159-e91.fits.fz: usable
+  ogg0m404-kb82-20170815-1162-e91.fits.fz: good
+microobs_west_longitude:
+  HATP-32171220020912.FITS: good
+  HATP-32171220024512.FITS: good
+  HATP-32171220031812.FITS: good
+  HATP-32171220040012.FITS: good
+  HATP-32171220043312.FITS: good
+  HATP-32171220063012.FITS: bad
+  HATP-32171220081212.FITS: good
+  HATP-32171220083612.FITS: good
+mro_soft_seeing:
+  neoexchange_mro_test_frame.fits: good
+neossat_dawn:
+  NEOS_SCI_2023311005808.fits: good
+  NEOS_SCI_2023311010022.fits: usable
+  NEOS_SCI_2023311010236.fits: good
+  NEOS_SCI_2023311011600.fits: usable
+  NEOS_SCI_2023311011814.fits: usable
+  NEOS_SCI_2023311012028.fits: bad
+  NEOS_SCI_2023311012242.fits: bad
+  NEOS_SCI_2023311012456.fits: bad
+nickel_dome_and_sky_flats:
+  d1071.fits: usable
+  d1072.fits: usable
+  d1073.fits: usable
+  d1074.fits: usable
+  d1075.fits: usable
+  d1076.fits: good
+  d1077.fits: good
+  d1078.fits: good
+  d1079.fits: good
+  d1080.fits: good
+  d1081.fits: cannot_tell, should be good or usable
+  d1082.fits: cannot_tell, should be good or usable
+  d1083.fits: cannot_tell, should be good or usable
+  d1084.fits: cannot_tell, should be good or usable
+  d1085.fits: cannot_tell, should be good or usable
+  d1142.fits: usable
+  d1143.fits: usable
+  d1144.fits: usable
+  d1145.fits: good
+  d1146.fits: good
+nickel_flat_typed_object:
+  d3009.fits: cannot_tell
+nickel_galaxy_and_m13:
+  d1052.fits: good
+  d1059.fits: good
+nickel_light_missing:
+  d2099.fits: good
+  d3094.fits: bad
+  d3098.fits: usable
+nickel_open_cluster:
+  d3162.fits: good
+nickel_saturated_flat:
+  flat01.fits: cannot_tell
+  flat02.fits: bad
+nickel_standard_field:
+  d3168.fits: good
+  d3169.fits: good
+night_arcsat_astigmatic:
+  IC4665_halpha_20190502_073750.fits: bad
+  IC4665_sdss_g_20190502_073043.fits: bad
+  IC4665_sdss_g_20190502_074659.fits: bad
+  IC4665_sdss_g_20190502_075046.fits: bad
+  IC4665_sdss_i_20190502_080827.fits: bad
+  IC4665_sdss_r_20190502_075935.fits: bad
+  IC4665_sdss_z_20190502_081146.fits: bad
+  M 81_sdss_g_20190501_062204.fits: good
+  M 81_sdss_i_20190501_062650.fits: good
+  M 81_sdss_r_20190501_061120.fits: good
+  M 81_sdss_r_20190501_061629.fits: good
+  M105_sdss_i_20190502_033916.fits: good
+  M105_sdss_r_20190502_030800.fits: good
+  M3_halpha_20190501_092948.fits: usable
+  M3_sdss_g_20190501_085824.fits: usable
+  M3_sdss_i_20190501_090302.fits: usable
+  M3_sdss_r_20190501_085154.fits: bad
+  M3_sdss_r_20190501_091345.fits: bad
+  M3_sdss_z_20190501_090826.fits: bad
+  M51_sdss_g_20190501_081040.fits: good
+  M51_sdss_i_20190501_081609.fits: good
+  M53_sdss_g_20190502_065218.fits: bad
+  M53_sdss_i_20190502_065727.fits: bad
+  M53_sdss_r_20190502_062526.fits: usable
+  M53_sdss_z_20190502_070314.fits: bad
+  M82_sdss_g_20190502_052242.fits: good
+  M82_sdss_i_20190502_052656.fits: good
+  M82_sdss_r_20190501_050012.fits: good
+  M82_sdss_r_20190502_045222.fits: good
+  M82_sdss_r_20190502_051625.fits: good
+  M87_halpha_20190502_054733.fits: good, should say streak
+  M87_sdss_i_20190502_060400.fits: good
+  M87_sdss_r_20190502_054039.fits: bad
+  M87_sdss_z_20190502_060909.fits: bad
+  M89_sdss_g_20190502_041523.fits: good, wrong FWHM
+  M89_sdss_i_20190502_042135.fits: good
+  NGC 2841_halpha_20190501_055307.fits: good
+  NGC 2841_sdss_g_20190501_053223.fits: good
+  NGC 2841_sdss_r_20190501_051308.fits: good
+  NGC 2841_sdss_r_20190501_051735.fits: good
+  NGC 2841_sdss_r_20190501_053716.fits: good
+  NGC 2841_sdss_u_20190501_060138.fits: good
+  NGC 2841_sdss_z_20190501_054751.fits: good
+  NGC 3310_halpha_20190501_074024.fits: bad
+  NGC 3310_sdss_g_20190501_070853.fits: good
+  NGC 3310_sdss_i_20190501_071415.fits: good
+  NGC 3310_sdss_r_20190501_072445.fits: good
+  NGC6791_halpha_20190502_082011.fits: bad
+  NGC6791_sdss_g_20190502_081732.fits: usable
+  NGC6791_sdss_i_20190502_083434.fits: bad
+  NGC6791_sdss_r_20190502_083041.fits: usable
+  NGC6791_sdss_u_20190502_082519.fits: usable
+  NGC6791_sdss_z_20190502_083732.fits: bad
+  alerts: 0 too many
+night_etscorn_moon:
+  1999_LO28_RAW_SET1LIGHT00000002.REDUCED.FIT: good
+  1999_LO28_RAW_SET1LIGHT00000003.REDUCED.FIT: good
+  1999_LO28_RAW_SET1LIGHT00000005.REDUCED.FIT: good
+  1999_LO28_RAW_SET2LIGHT00000001.REDUCED.FIT: good
+  1999_LO28_RAW_SET2LIGHT00000003.REDUCED.FIT: bad
+  1999_LO28_RAW_SET2LIGHT00000005.REDUCED.FIT: bad
+  1999_LO28_RAW_SET2LIGHT00000007.REDUCED.FIT: bad
+  1999_LO28_RAW_SET3LIGHT00000002.REDUCED.FIT: good
+  1999_LO28_RAW_SET3LIGHT00000003.REDUCED.FIT: good
+  1999_LO28_RAW_SET3LIGHT00000005.REDUCED.FIT: usable
+  1999_LO28_RAW_SET3LIGHT00000007.REDUCED.FIT: good
+  alerts: 0 too many
+night_focus_sweep:
+  alerts: 0 too many
+  focus_test_570.fit: bad, should lead with focus|wide, should say focus
+  focus_test_573.fit: bad
+  focus_test_576.fit: bad
+  focus_test_579.fit: bad
+  focus_test_582.fit: bad
+  focus_test_585.fit: bad
+  focus_test_588.fit: bad
+  focus_test_591.fit: bad
+  focus_test_600.fit: good
+  focus_test_602.fit: good
+  focus_test_603.fit: good
+  focus_test_604.fit: good
+  focus_test_606.fit: usable
+  focus_test_615.fit: bad
+  focus_test_618.fit: bad
+  focus_test_621.fit: bad
+  focus_test_624.fit: bad
+  focus_test_627.fit: bad
+  focus_test_630.fit: bad
+night_gj3470:
+  AF770685.fits: bad
+  AF770733.fits: bad
+  AF770925.fits: good
+  AF770973.fits: good
+  AF771021.fits: good
+  AF771069.fits: good
+  AF771117.fits: good
+  AF771165.fits: good
+  AF771213.fits: good
+  AF771261.fits: good
+  AF771309.fits: good
+  AF771357.fits: good
+  AF771405.fits: good
+  AF771453.fits: good
+  AF771501.fits: good
+  AF771549.fits: good
+  AF771597.fits: good
+  AF771645.fits: good
+  AF771693.fits: good
+  AF771741.fits: good
+  AF771789.fits: good
+  AF771837.fits: good
+  AF771885.fits: good
+  AF771933.fits: good
+  AF772125.fits: good
+  AF772173.fits: good
+  alerts: 0 too many
+night_hatp32:
+  HATP-32171220013343.FITS: usable
+  HATP-32171220013612.FITS: good
+  HATP-32171220013912.FITS: good
+  HATP-32171220014512.FITS: good
+  HATP-32171220014812.FITS: good
+  HATP-32171220015112.FITS: good
+  HATP-32171220015412.FITS: good
+  HATP-32171220020012.FITS: good
+  HATP-32171220020312.FITS: good
+  HATP-32171220020912.FITS: good
+  HATP-32171220021512.FITS: good
+  HATP-32171220021812.FITS: good
+  HATP-32171220022112.FITS: good
+  HATP-32171220023012.FITS: good
+  HATP-32171220023312.FITS: good
+  HATP-32171220023612.FITS: good
+  HATP-32171220023912.FITS: usable
+  HATP-32171220024512.FITS: good
+  HATP-32171220024812.FITS: good
+  HATP-32171220025112.FITS: good
+  HATP-32171220025412.FITS: bad
+  HATP-32171220025712.FITS: good
+  HATP-32171220030012.FITS: good
+  HATP-32171220030312.FITS: good
+  HATP-32171220031212.FITS: good
+  HATP-32171220031512.FITS: good
+  HATP-32171220031812.FITS: good
+  HATP-32171220032112.FITS: good
+  HATP-32171220032412.FITS: usable
+  HATP-32171220032712.FITS: bad
+  HATP-32171220033012.FITS: good
+  HATP-32171220033312.FITS: good
+  HATP-32171220033612.FITS: good
+  HATP-32171220034212.FITS: bad
+  HATP-32171220034512.FITS: good
+  HATP-32171220034812.FITS: good
+  HATP-32171220035112.FITS: good
+  HATP-32171220035412.FITS: bad
+  HATP-32171220040012.FITS: good
+  HATP-32171220040312.FITS: good
+  HATP-32171220040912.FITS: good
+  HATP-32171220041512.FITS: good
+  HATP-32171220042712.FITS: good
+  HATP-32171220043012.FITS: good
+  HATP-32171220043312.FITS: good
+  HATP-32171220043612.FITS: good
+  HATP-32171220043912.FITS: usable
+  HATP-32171220044212.FITS: good
+  HATP-32171220044512.FITS: good
+  HATP-32171220044812.FITS: good
+  HATP-32171220045412.FITS: bad
+  HATP-32171220045715.FITS: good
+  HATP-32171220050012.FITS: good
+  HATP-32171220050312.FITS: good
+  HATP-32171220050612.FITS: bad
+  HATP-32171220051212.FITS: good
+  HATP-32171220051512.FITS: good
+  HATP-32171220052112.FITS: good
+  HATP-32171220052415.FITS: good
+  HATP-32171220052712.FITS: good
+  HATP-32171220053012.FITS: good
+  HATP-32171220053312.FITS: usable
+  HATP-32171220053912.FITS: good
+  HATP-32171220054512.FITS: good
+  HATP-32171220055112.FITS: good
+  HATP-32171220055412.FITS: good
+  HATP-32171220060012.FITS: good
+  HATP-32171220060612.FITS: good
+  HATP-32171220061812.FITS: bad
+  HATP-32171220062112.FITS: good
+  HATP-32171220062412.FITS: good
+  HATP-32171220063012.FITS: bad
+  HATP-32171220063312.FITS: good
+  HATP-32171220063612.FITS: good
+  HATP-32171220064512.FITS: bad
+  HATP-32171220064812.FITS: good
+  HATP-32171220070312.FITS: good
+  HATP-32171220071212.FITS: usable
+  HATP-32171220071512.FITS: good
+  HATP-32171220071812.FITS: good
+  HATP-32171220072112.FITS: good
+  HATP-32171220072412.FITS: bad
+  HATP-32171220073012.FITS: good
+  HATP-32171220073612.FITS: good
+  HATP-32171220073912.FITS: usable
+  HATP-32171220074212.FITS: good
+  HATP-32171220074512.FITS: good
+  HATP-32171220074812.FITS: good
+  HATP-32171220075412.FITS: good
+  HATP-32171220075712.FITS: good
+  HATP-32171220080012.FITS: good
+  HATP-32171220080312.FITS: good
+  HATP-32171220080612.FITS: bad
+  HATP-32171220080912.FITS: good
+  HATP-32171220081212.FITS: good
+  HATP-32171220081512.FITS: good
+  HATP-32171220081812.FITS: good
+  HATP-32171220082112.FITS: usable
+  HATP-32171220082412.FITS: good
+  HATP-32171220082712.FITS: good
+  HATP-32171220083012.FITS: good
+  HATP-32171220083312.FITS: good
+  HATP-32171220083612.FITS: good
+  alerts: 0 too many
+night_hd189733:
+  CCD Image 102.fit: usable
+  CCD Image 114.fit: usable
+  CCD Image 126.fit: usable
+  CCD Image 138.fit: usable
+  CCD Image 150.fit: usable
+  CCD Image 162.fit: usable
+  CCD Image 174.fit: usable
+  CCD Image 186.fit: usable
+  CCD Image 198.fit: usable
+  CCD Image 210.fit: usable
+  CCD Image 222.fit: usable
+  CCD Image 234.fit: usable
+  CCD Image 246.fit: usable
+  CCD Image 258.fit: usable
+  CCD Image 270.fit: usable
+  CCD Image 294.fit: usable
+  CCD Image 306.fit: usable
+  CCD Image 318.fit: usable
+  CCD Image 426.fit: bad
+  CCD Image 438.fit: bad
+  CCD Image 450.fit: bad
+  CCD Image 462.fit: bad
+  CCD Image 474.fit: bad
+  CCD Image 486.fit: bad
+  CCD Image 498.fit: bad
+  CCD Image 510.fit: bad
+  CCD Image 522.fit: bad
+  CCD Image 534.fit: bad
+  CCD Image 558.fit: bad
+  CCD Image 618.fit: bad
+  CCD Image 630.fit: bad
+  CCD Image 642.fit: bad
+  CCD Image 654.fit: bad
+  CCD Image 666.fit: bad
+  CCD Image 678.fit: bad
+  CCD Image 690.fit: bad
+  CCD Image 702.fit: bad
+  CCD Image 714.fit: bad
+  CCD Image 726.fit: bad
+  CCD Image 738.fit: bad
+  CCD Image 750.fit: bad
+  CCD Image 762.fit: bad
+  CCD Image 774.fit: bad
+  CCD Image 786.fit: bad
+  CCD Image 798.fit: bad
+  CCD Image 810.fit: bad
+  CCD Image 822.fit: bad
+  CCD Image 834.fit: bad
+  CCD Image 846.fit: bad
+  CCD Image 858.fit: bad
+  CCD Image 870.fit: bad
+  CCD Image 882.fit: bad
+  CCD Image 894.fit: bad
+  alerts: 0 too many
+night_leitner_tracking_stops:
+  2019hsw_VB00000375.fit: good
+  2019hsw_VB00000376.fit: bad
+  2019hsw_VB00000377.fit: bad
+  2019hsw_VB00000380.fit: good
+  2019hsw_VB00000381.fit: good
+  2019hsw_VB00000382.fit: good
+  2019hsw_VB00000383.fit: good
+  2019hsw_VB00000384.fit: good
+  2019hsw_VB00000385.fit: good
+  2019hsw_VB00000386.fit: good
+  2019hsw_VB00000387.fit: good
+  2019hsw_VB00000388.fit: good
+  2019hsw_VV00000360.fit: good
+  2019hsw_VV00000361.fit: good
+  2019hsw_VV00000362.fit: good
+  2019hsw_VV00000363.fit: good
+  2019hsw_VV00000364.fit: bad
+  2019hsw_VV00000365.fit: bad
+  2019hsw_VV00000366.fit: bad
+  2019hsw_VV00000367.fit: bad
+  2019hsw_VV00000368.fit: bad
+  2019hsw_VV00000369.fit: bad
+  2019hsw_VV00000370.fit: bad
+  2019hsw_VV00000371.fit: bad
+  2019hsw_VV00000372.fit: bad
+  2019hsw_VV00000373.fit: bad
+  alerts: 0 too many
+  sn2019ieeEntered_Coordinates_B00000325.fit: good
+  sn2019ieeEntered_Coordinates_B00000326.fit: bad
+  sn2019ieeEntered_Coordinates_B00000327.fit: bad
+  sn2019ieeEntered_Coordinates_B00000328.fit: bad
+  sn2019ieeEntered_Coordinates_B00000331.fit: usable
+  sn2019ieeEntered_Coordinates_B00000332.fit: good
+  sn2019ieeEntered_Coordinates_B00000333.fit: good
+  sn2019ieeEntered_Coordinates_B00000334.fit: good
+  sn2019ieeEntered_Coordinates_B00000335.fit: good
+  sn2019ieeEntered_Coordinates_R00000311.fit: good
+  sn2019ieeEntered_Coordinates_R00000312.fit: good
+  sn2019ieeEntered_Coordinates_R00000313.fit: good
+  sn2019ieeEntered_Coordinates_R00000314.fit: good
+  sn2019ieeEntered_Coordinates_R00000315.fit: good
+  sn2019ieeEntered_Coordinates_R00000316.fit: good
+  sn2019ieeEntered_Coordinates_R00000317.fit: good
+  sn2019ieeEntered_Coordinates_R00000318.fit: good
+  sn2019ieeEntered_Coordinates_V00000304.fit: good
+  sn2019ieeEntered_Coordinates_V00000305.fit: good
+  sn2019ieeEntered_Coordinates_V00000306.fit: good
+  sn2019ieeEntered_Coordinates_V00000307.fit: good
+  sn2019ieeEntered_Coordinates_V00000308.fit: good
+  sn2019ieeEntered_Coordinates_V00000320.fit: good
+  sn2019ieeEntered_Coordinates_V00000321.fit: good
+  sn2019ieeEntered_Coordinates_V00000324.fit: good
+night_neossat:
+  NEOS_SCI_2022001030508.fits: good
+  NEOS_SCI_2022001030535.fits: good
+  NEOS_SCI_2022001030602.fits: good
+  NEOS_SCI_2022001030629.fits: good
+  NEOS_SCI_2022001030656.fits: good
+  NEOS_SCI_2022001030723.fits: good
+  NEOS_SCI_2022001030750.fits: good
+  NEOS_SCI_2022001030817.fits: good
+  NEOS_SCI_2022001030844.fits: good
+  NEOS_SCI_2022001030911.fits: good
+  NEOS_SCI_2022001030938.fits: good
+  NEOS_SCI_2022001031005.fits: good
+  NEOS_SCI_2022001031032.fits: good
+  NEOS_SCI_2022001031059.fits: good
+  NEOS_SCI_2022001031126.fits: good
+  NEOS_SCI_2022001031153.fits: good
+  NEOS_SCI_2022001031220.fits: good
+  NEOS_SCI_2022001031247.fits: good
+  NEOS_SCI_2022001031314.fits: good
+  NEOS_SCI_2022001031341.fits: good
+  NEOS_SCI_2022001031408.fits: good
+  NEOS_SCI_2022001031435.fits: good
+  NEOS_SCI_2022001031502.fits: good
+  NEOS_SCI_2022001031529.fits: good
+  NEOS_SCI_2022001031556.fits: good
+  NEOS_SCI_2022001031623.fits: good
+  NEOS_SCI_2022001031650.fits: good
+  NEOS_SCI_2022001031717.fits: good
+  NEOS_SCI_2022001031744.fits: good
+  NEOS_SCI_2022001031811.fits: good
+  NEOS_SCI_2022001031838.fits: good
+  NEOS_SCI_2022001031905.fits: good
+  NEOS_SCI_2022001031932.fits: good
+  NEOS_SCI_2022001031959.fits: usable
+  NEOS_SCI_2022001032026.fits: usable
+  NEOS_SCI_2022001032053.fits: usable
+  alerts: 0 too many
+night_nickel:
+  alerts: 0 too many
+  d2057.fits: cannot_tell
+  d2058.fits: cannot_tell
+  d2059.fits: cannot_tell
+  d2090.fits: good
+  d2091.fits: good
+  d2092.fits: good
+  d2093.fits: good
+  d2094.fits: good
+  d2095.fits: good
+  d2096.fits: good
+  d2097.fits: good
+  d2098.fits: good
+  d2099.fits: good
+  d3009.fits: cannot_tell
+  d3010.fits: cannot_tell
+  d3011.fits: cannot_tell
+  d3012.fits: cannot_tell
+  d3013.fits: cannot_tell
+  d3014.fits: cannot_tell
+  d3092.fits: bad
+  d3093.fits: bad
+  d3094.fits: bad
+  d3095.fits: good
+  d3096.fits: good
+  d3097.fits: good
+  d3099.fits: good
+  d3162.fits: good
+  d3163.fits: good
+  d3164.fits: good
+  d3166.fits: good
+  d3168.fits: good
+  d3169.fits: good
+  d3170.fits: good
+  d3171.fits: good
+  d3172.fits: good
+  d3173.fits: good
+night_nickel_bias_wanders:
+  alerts: 0 too many
+  d1001.fits: usable
+  d1002.fits: usable
+  d1003.fits: usable
+  d1004.fits: usable
+  d1005.fits: usable
+  d1006.fits: usable
+  d1007.fits: usable
+  d1008.fits: usable
+  d1009.fits: usable
+  d1010.fits: usable
+  d1035.fits: cannot_tell, should be good or usable
+  d1036.fits: cannot_tell, should be good or usable
+  d1037.fits: cannot_tell, should be good or usable
+  d1047.fits: good
+  d1048.fits: good
+  d1074.fits: good
+  d1083.fits: good
+night_xo1:
+  43Bet_Com_z_20250602_033902.fits: good
+  XO1-b_z_20250602_041008.fits: good
+  XO1-b_z_20250602_041125.fits: good
+  XO1-b_z_20250602_041833.fits: good
+  XO1-b_z_20250602_042053.fits: good
+  XO1-b_z_20250602_043233.fits: usable
+  XO1-b_z_20250602_043344.fits: good
+  XO1-b_z_20250602_044325.fits: good
+  XO1-b_z_20250602_044440.fits: good
+  XO1-b_z_20250602_044550.fits: good
+  XO1-b_z_20250602_044659.fits: good
+  XO1-b_z_20250602_044810.fits: good
+  XO1-b_z_20250602_044921.fits: good
+  XO1-b_z_20250602_045033.fits: good
+  XO1-b_z_20250602_045143.fits: good
+  XO1-b_z_20250602_045253.fits: good
+  XO1-b_z_20250602_045404.fits: good
+  XO1-b_z_20250602_045514.fits: good
+  XO1-b_z_20250602_045623.fits: bad
+  XO1-b_z_20250602_045733.fits: bad
+  XO1-b_z_20250602_045843.fits: bad
+  XO1-b_z_20250602_045953.fits: bad
+  XO1-b_z_20250602_050102.fits: bad
+  XO1-b_z_20250602_050212.fits: bad
+  XO1-b_z_20250602_052140.fits: good
+  XO1-b_z_20250602_052255.fits: good
+  XO1-b_z_20250602_052404.fits: good
+  XO1-b_z_20250602_052513.fits: good
+  XO1-b_z_20250602_052624.fits: good
+  XO1-b_z_20250602_052734.fits: good
+  XO1-b_z_20250602_052845.fits: good
+  XO1-b_z_20250602_052955.fits: good
+  XO1-b_z_20250602_053105.fits: good
+  XO1-b_z_20250602_053215.fits: good
+  XO1-b_z_20250602_053326.fits: good
+  XO1-b_z_20250602_053435.fits: good
+  XO1-b_z_20250602_053543.fits: good
+  XO1-b_z_20250602_053652.fits: good
+  XO1-b_z_20250602_053800.fits: good
+  XO1-b_z_20250602_053908.fits: good
+  XO1-b_z_20250602_054017.fits: good
+  XO1-b_z_20250602_054125.fits: good
+  XO1-b_z_20250602_054233.fits: good
+  XO1-b_z_20250602_054342.fits: good
+  XO1-b_z_20250602_054815.fits: good
+  XO1-b_z_20250602_054924.fits: good
+  XO1-b_z_20250602_055032.fits: good
+  XO1-b_z_20250602_060239.fits: bad
+  XO1-b_z_20250602_060347.fits: bad
+  XO1-b_z_20250602_060456.fits: bad
+  XO1-b_z_20250602_060605.fits: bad
+  XO1-b_z_20250602_060714.fits: bad
+  XO1-b_z_20250602_060822.fits: bad
+  alerts: 0 too many
+nites_wide_and_long:
+  J17490840-001.fit: usable
+ntt_galaxies:
+  sextractor_galaxies.fits: good
+opd_calibrated:
+  BIAS_2x2_0.fits: good
+  BIAS_2x2_1.fits: good
+  BIAS_2x2_2.fits: good
+  BIAS_2x2_3.fits: good
+  BIAS_2x2_4.fits: good
+  FLAT_2x2_V_0.fits: good
+  FLAT_2x2_V_1.fits: good
+  FLAT_2x2_V_2.fits: good
+  FLAT_2x2_V_3.fits: good
+  FLAT_2x2_V_4.fits: good
+  HD5980_V_0.fits: good
+  HD5980_V_1.fits: good
+  HD5980_V_2.fits: good
+  HD5980_V_3.fits: good
+  HD5980_V_4.fits: good
+prompt_crab:
+  m1_B_raw.fits: good
+  m1_V_raw.fits: good
+refractor_pleiades:
+  HD23642_20200222_0050u.fit: good
+saao_three_stars:
+  ccdproc_a8280271.fits: good
+sdss_survey:
+  fpC-005754-r3-0280.fit.gz: good
+siena_vesta:
+  vesta001.fits: good
+  vestaV001.fits: bad
+snu_wrapped_cores:
+  SNUO_STX16803-kw4-4-4-20190602-135247-R-60.0.fits: usable
+stl_lab_calibs:
+  bias-Neg10-Vis.00000000.BIAS.FIT: usable
+  bias-Neg10-Vis.00000001.BIAS.FIT: usable
+  bias-Neg10-Vis.00000002.BIAS.FIT: good
+  bias-Neg10-Vis.00000003.BIAS.FIT: good
+  bias-Neg10-Vis.00000004.BIAS.FIT: good
+  bias-Neg10-Vis.00000005.BIAS.FIT: good
+  bias-Neg10-Vis.00000006.BIAS.FIT: good
+  bias-Neg10-Vis.00000007.BIAS.FIT: good
+  bias-Neg10-Vis.00000008.BIAS.FIT: good
+  bias-Neg10-Vis.00000009.BIAS.FIT: good
+  biases-Neg5-Vis.00000000.BIAS.FIT: good
+  biases-Neg5-Vis.00000001.BIAS.FIT: good
+  biases-Neg5-Vis.00000002.BIAS.FIT: good
+  biases-Neg5-Vis.00000003.BIAS.FIT: good
+  biases-Neg5-Vis.00000004.BIAS.FIT: good
+  biases-Neg5-Vis.00000005.BIAS.FIT: good
+  biases-Neg5-Vis.00000006.BIAS.FIT: good
+  biases-Neg5-Vis.00000007.BIAS.FIT: good
+  biases-Neg5-Vis.00000008.BIAS.FIT: good
+  biases-Neg5-Vis.00000009.BIAS.FIT: good
+  darks-expos1-Neg5-Vis.00000000.DARK.FIT: good
+  darks-expos1-Neg5-Vis.00000001.DARK.FIT: good
+  darks-expos1-Neg5-Vis.00000002.DARK.FIT: good
+  darks-expos1-Neg5-Vis.00000003.DARK.FIT: good
+  darks-expos1-Neg5-Vis.00000004.DARK.FIT: good
+  darks-expos1-Neg5-Vis.00000005.DARK.FIT: good
+  darks-expos1-Neg5-Vis.00000006.DARK.FIT: good
+  darks-expos1-Neg5-Vis.00000007.DARK.FIT: good
+  darks-expos1-Neg5-Vis.00000008.DARK.FIT: good
+  darks-expos1-Neg5-Vis.00000009.DARK.FIT: good
+  darks-expos10s-Neg10-Vis.00000000.DARK.FIT: good
+  darks-expos10s-Neg5-Vis.00000000.DARK.FIT: good
+  darks-expos150s-Neg10-Vis.00000000.DARK.FIT: good
+  darks-expos150s-Neg5-Vis.00000000.DARK.FIT: good
+  darks-expos20s-Neg10-Vis.00000000.DARK.FIT: good
+  darks-expos20s-Neg5-Vis.00000000.DARK.FIT: good
+  darks-expos300s-Neg10-Vis.00000000.DARK.FIT: good
+  darks-expos300s-Neg5-Vis.00000000.DARK.FIT: good
+  darks-expos30s-Neg10-Vis.00000000.DARK.FIT: good
+  darks-expos30s-Neg5-Vis.00000000.DARK.FIT: good
+  darks-expos60s-Neg10-Vis.00000000.DARK.FIT: good
+  darks-expos60s-Neg5-Vis.00000000.DARK.FIT: good
+  flat-expos23s-Neg5-Vis.00000000.FIT: cannot_tell, should be good or usable
+  flat-expos23s-Neg5-Vis.00000001.FIT: cannot_tell, should be good or usable
+  flat-expos23s-Neg5-Vis.00000002.FIT: cannot_tell, should be good or usable
+  flat-expos23s-Neg5-Vis.00000003.FIT: cannot_tell, should be good or usable
+  flat-expos23s-Neg5-Vis.00000004.FIT: cannot_tell, should be good or usable
+  flat-expos23s-Neg5-Vis.00000005.FIT: cannot_tell, should be good or usable
+  flat-expos23s-Neg5-Vis.00000006.FIT: cannot_tell, should be good or usable
+  flat-expos23s-Neg5-Vis.00000007.FIT: cannot_tell, should be good or usable
+  flat-expos23s-Neg5-Vis.00000008.FIT: cannot_tell, should be good or usable
+  flat-expos23s-Neg5-Vis.00000009.FIT: cannot_tell, should be good or usable
+stl_warm_bias:
+  bias_1series_10c_0s.00000001.BIAS.FIT: bad, should be good or usable
+  bias_series_0c.00000001.BIAS.FIT: good
+  bias_series_0c.00000002.BIAS.FIT: good
+  bias_series_0c.00000003.BIAS.FIT: good
+  bias_series_0c.00000004.BIAS.FIT: good
+  bias_series_0c.00000005.BIAS.FIT: good
+  bias_series_0c.00000006.BIAS.FIT: good
+  bias_series_0c.00000007.BIAS.FIT: good
+  bias_series_0c.00000008.BIAS.FIT: good
+  bias_series_0c.00000009.BIAS.FIT: good
+  bias_series_0c.00000010.BIAS.FIT: good
+  dark_10series_0c_0m30s.00000001.DARK.FIT: good
+  dark_10series_0c_0m30s.00000002.DARK.FIT: good
+  dark_10series_0c_0m30s.00000003.DARK.FIT: good
+  dark_10series_0c_0m30s.00000004.DARK.FIT: good
+  dark_10series_0c_0m30s.00000005.DARK.FIT: good
+  dark_10series_0c_0m30s.00000006.DARK.FIT: good
+  dark_10series_0c_0m30s.00000007.DARK.FIT: good
+  dark_10series_0c_0m30s.00000008.DARK.FIT: good
+  dark_10series_0c_0m30s.00000009.DARK.FIT: good
+  dark_10series_0c_0m30s.00000010.DARK.FIT: good
+  dark_1series_10c_5m.00000001.DARK.FIT: usable
+  dark_series_0c_10s.00000001.DARK.FIT: good
+  dark_series_0c_1m.00000002.DARK.FIT: good
+  dark_series_0c_1m30s.00000001.DARK.FIT: good
+  dark_series_0c_2m.00000001.DARK.FIT: good
+  dark_series_0c_2m30s.00000001.DARK.FIT: good
+  dark_series_0c_3m.00000001.DARK.FIT: good
+  dark_series_0c_3m30s.00000001.DARK.FIT: good
+  dark_series_0c_4m.00000001.DARK.FIT: good
+  dark_series_0c_4m30s.00000001.DARK.FIT: good
+  dark_series_0c_5m.00000002.DARK.FIT: good
+twomass_m17:
+  aK_asky_990502s1430080.fits.gz: good
+vlt_infrared:
+  ISAAC.fits: good
+ystar_streak:
+  long.fits: usable
