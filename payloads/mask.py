@@ -47,3 +47,6 @@ UNMASKEDNAN = 1 << MASK_PLANES["UNMASKEDNAN"]
 
 NOT_FOR_STATISTICS = BAD | SAT | NO_DATA | UNMASKEDNAN
 """Pixels without information about the sky."""
+
+MIN_BLEED_LEVEL = 0.4
+"""Fraction of the nominal saturation level below which no CCD is expected to bleed."""

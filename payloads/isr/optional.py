@@ -16,6 +16,7 @@ from payloads.isr.assemble import bin_image
 from payloads.isr.brighter_fatter import BrighterFatterConfig, correct_brighter_fatter
 from payloads.isr.cosmic_rays import CosmicRayConfig, find_cosmic_rays
 from payloads.isr.cti import correct_serial_cti, cti_parameters
+from payloads.isr.edge_bleeds import count_flooded_rows
 from payloads.isr.fused import readonly
 from payloads.isr.inputs import IsrInputs, IsrPlanes
 from payloads.isr.stability import correlate_levels, drop_shifts_from_drift, find_bias_shifts
@@ -78,6 +79,9 @@ def _measure_stability(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, exclu
     shifts_by_amp = find_bias_shifts(levels) if has_levels else []
     if frame.strips is not None:
         shifts_by_amp = [drop_shifts_from_drift(shifts, frame.strips.strip_height) for shifts in shifts_by_amp]
+    elif any(shifts_by_amp) and frame.info.image_type is not ImageType.FLAT:
+        n_flooded = count_flooded_rows(planes.image, planes.mask, frame.detector.amps)
+        shifts_by_amp = [[shift for shift in shifts if shift.row > n_flooded] for shifts in shifts_by_amp]
     for index, name in enumerate(layout.names):
         is_measured = has_levels and name not in excluded_amps
         shifts = shifts_by_amp[index] if is_measured else []

@@ -31,8 +31,8 @@ MIN_CONFIRMED_FRACTION = 0.05
 """Displaced fraction above which it is confirmed that it comes neither from one streak or bad column nor from crowding."""
 MAX_CHANCE_RATIO = 0.4
 """Maximum displaced fraction that crowding may give, relative to the measured one."""
-MIN_SIGNIFICANCE = 2.0
-"""Minimum displaced fraction in units of its error."""
+MIN_SIGNIFICANCE, MAX_JACKKNIFE_STARS = 2.0, 20
+"""Minimum displaced fraction in units of its error, and the number of stars above which no few of them can cause it."""
 
 
 class DisplacedLight(NamedTuple):
@@ -182,4 +182,6 @@ def measure_displaced_light(stars: StarCutouts) -> DisplacedLight | None:
     )
     if chance.fraction >= max(MAX_CHANCE_RATIO * light.fraction, MIN_CONFIRMED_FRACTION):
         return None
+    if len(stars.positions) > MAX_JACKKNIFE_STARS:
+        return light
     return light if light.fraction >= MIN_SIGNIFICANCE * _estimate_error(stars) else None

@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.mask import BAD, NO_DATA, SAT, SUSPECT
+from payloads.quality.saturation import select_unsaturated
 from payloads.quality.sky import SkyBackground, Sources
 from payloads.quality.spikes import repair_spikes
 from payloads.quantiles import median
@@ -226,23 +227,17 @@ def _measure_footprint(window: _Window, is_inside: NDArray[np.bool_], *, is_trun
     )
 
 
-def _is_saturated(mask: NDArray[np.int32] | None, x: float, y: float) -> bool:
-    """Return whether the centre of a source is saturated. Such a source need not be traced."""
-    column, row = round(x), round(y)
-    centre_region = slice(max(row - 2, 0), row + 3), slice(max(column - 2, 0), column + 3)
-    return mask is not None and bool((mask[centre_region] & (SAT | SUSPECT)).any())
-
-
 def trace_footprints(
     image: NDArray[np.float32], mask: NDArray[np.int32] | None, sky: SkyBackground, sources: Sources
 ) -> Iterator[Footprint]:
     """Yield the footprints of unsaturated sources, brightest first. Fragments of one source give one footprint."""
     tracer = _Tracer(image, mask, sky)
-    x, y = sources.x[:MAX_TRACED_SOURCES], sources.y[:MAX_TRACED_SOURCES]
+    sources = select_unsaturated(sources, mask, MAX_TRACED_SOURCES)
+    x, y = sources.x, sources.y
     is_done = np.zeros(len(x), dtype=bool)
     centres: list[tuple[float, float]] = []
     for index in range(len(x)):
-        if is_done[index] or _is_saturated(mask, x[index], y[index]):
+        if is_done[index]:
             continue
         footprint = tracer.trace(float(x[index]), float(y[index]), 1.5 * float(sources.major_px[index]))
         if footprint is None:

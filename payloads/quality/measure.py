@@ -19,9 +19,11 @@ from payloads.quality.sky import (
 )
 from payloads.quality.source_search import search_sources
 from payloads.quality.spikes import is_narrow, repair_warm_pixels
+from payloads.quality.star_counts import count_stars
 from payloads.quality.star_evidence import MAX_ROUGH_STAR_PX, MIN_LOCUS_STARS, StarEvidence
 from payloads.quality.star_search import MIN_SIGMA_PX, StarSearch
 from payloads.quality.stars import MIN_NARROW_SIZE, UNDERSAMPLED_PX, Stars, measure_moments
+from payloads.quality.undersampled import fit_common_size, search_undersampled
 from payloads.quantiles import median
 from payloads.small_blocks import SmallBlocks
 
@@ -58,12 +60,14 @@ class QualityResult:
         Profile of the stacked PSF stars; None if there are too few.
     aperture_px
         Radius of the flux aperture.
-    n_star_like
-        Number of detected sources with the size of PSF stars, bright or faint.
+    n_star_like, n_stars
+        As in `payloads.quality.star_counts.StarCounts`.
     morphology
         Whether the bright sources are rings or trails.
     repaired_image : ndarray of the image's shape, float32
         The image without diffuse light, or without hot pixels and cosmic rays, if the stars were measured on that.
+    may_be_hits
+        Whether the PSF stars are so sharp or so few that this image alone cannot tell them from cosmic rays.
     note
         Reason why there is no PSF, for users; empty if there is one.
     """
@@ -78,6 +82,8 @@ class QualityResult:
     note: str
     morphology: Morphology = field(default_factory=Morphology)
     repaired_image: NDArray[np.float32] | None = None
+    may_be_hits: bool = False
+    n_stars: int = 0
 
     @property
     def has_psf(self) -> bool:
@@ -91,16 +97,6 @@ class QualityResult:
             return self.stars.background
         mapped_level = sky_level_at(replace(self.sky, is_flattened=False), self.stars.x, self.stars.y)
         return self.stars.background + mapped_level - (self.sky.level or 0.0)
-
-
-def _count_star_like(sources: Sources, stars: Stars) -> int:
-    """Count the sources with the width of those at the positions of PSF stars."""
-    x, y = stars.x[stars.is_psf][:50, None], stars.y[stars.is_psf][:50, None]
-    median_sigma_px = median(sources.sigma_px[np.argmin((sources.x - x) ** 2 + (sources.y - y) ** 2, axis=1)])
-    # Faint sources have only their cores above the threshold, so narrower sources also count as stars.
-    return int(
-        np.count_nonzero((sources.sigma_px < 1.6 * median_sigma_px) & (sources.sigma_px > 0.3 * median_sigma_px))
-    )
 
 
 def _search_under_warm_pixels(search: StarSearch, settings: QualitySettings) -> tuple[StarSearch, Morphology]:
@@ -229,11 +225,14 @@ def measure_quality(
             if _are_better(clean_stars, stars):
                 stars, stamp_half_px = clean_stars, clean_stamp_half_px
                 image, mask = retry.image, retry.mask
-    is_undersampled = 0.0 < morphology.minor_px < UNDERSAMPLED_PX and not has_many_spikes
-    if is_undersampled and np.count_nonzero(stars.is_psf) < settings.min_psf_stars:
-        smooth_stars, smooth_stamp_half_px = search.smoothed().run(morphology)
-        if np.count_nonzero(smooth_stars.is_psf) > np.count_nonzero(stars.is_psf):
-            stars, stamp_half_px = smooth_stars, smooth_stamp_half_px
+
+    undersampled = None if has_many_spikes else search_undersampled(search, morphology, stars)
+    stars, stamp_half_px = undersampled or (stars, stamp_half_px)
+    # This comes before the fit, because the wings that widen a smoothed star are evidence: hits have none.
+    may_be_hits = bool(stars.is_psf.any()) and search.evidence.may_be_hits(stars)
+    if undersampled:
+        stars = fit_common_size(search.image, stars)
+
     psf_stars = stars.select(stars.is_psf)
     radius_px = stamp_half_px - 1.0
     if len(psf_stars):
@@ -245,9 +244,22 @@ def measure_quality(
         stars = replace(stars, is_psf=np.zeros_like(stars.is_psf))
         return QualityResult(sky, sources, stars, fluxes, None, radius_px, 0, note, morphology)
     profile = measure_profile(image, mask, psf_stars, half_size_px=stamp_half_px)
-    n_star_like = _count_star_like(sources, stars)
+    n_star_like, n_stars = count_stars(image, mask, sky, sources, psf_stars)
     repaired_image = None if image is original_image else image
-    return QualityResult(sky, sources, stars, fluxes, profile, radius_px, n_star_like, "", morphology, repaired_image)
+    return QualityResult(
+        sky,
+        sources,
+        stars,
+        fluxes,
+        profile,
+        radius_px,
+        n_star_like,
+        "",
+        morphology,
+        repaired_image,
+        may_be_hits,
+        n_stars,
+    )
 
 
 def robust_scatter(values: NDArray[np.float64]) -> float:

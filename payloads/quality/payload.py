@@ -1,6 +1,7 @@
 """The payload ``quality``: image quality of one detector."""
 
 import math
+import statistics
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, ClassVar
@@ -11,18 +12,20 @@ from pydantic import Field
 from payloads import quantiles
 from payloads.astrometry.butler_catalogue import ButlerCatalogueConfig
 from payloads.focus.donut import DonutSettings, donut_columns, donut_metrics, measure_donuts
-from payloads.gaussian import MAD_TO_SIGMA, SIGMA_TO_FWHM
+from payloads.gaussian import MAD_TO_SIGMA, MAX_HIT_FWHM_PX, SIGMA_TO_FWHM
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.areas import MeasuredImage, measure_areas
 from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.blank import is_blank
 from payloads.quality.calibrate import CALIBRATION_METRICS, StarCalibrator
+from payloads.quality.crowding import measure_crowding
 from payloads.quality.cutouts import draw_cutouts
 from payloads.quality.margins import mask_margin
 from payloads.quality.measure import QualityResult, QualitySettings, measure_quality
 from payloads.quality.mode import MeasurementMode, choose_mode, may_show_donuts
 from payloads.quality.overview import make_overview, measure_extended_fraction
 from payloads.quality.photometry import MAG_PER_LN, measure_half_flux_radius
+from payloads.quality.saturation import flag_bleeds
 from payloads.quality.sky import SkyBackground, SkyWorkspace, choose_bin_factor, measure_sky
 from payloads.quality.spectra import looks_like_spectrum
 from payloads.quality.streaks import Streaks, find_streaks
@@ -101,7 +104,8 @@ class ImageQuality:
     """Sky, stars and PSF of one detector.
 
     Writes the metrics ``quality_mode``, ``sky_level_e``, ``sky_noise_e``, ``sky_gradient_e``, ``n_saturated_px``,
-    ``n_bad_px``, ``n_sources``, ``n_stars``, ``n_psf_stars``, ``star_count_ok``, ``quality_note`` and `PSF_METRICS`,
+    ``n_bad_px``, ``n_sources``, ``n_stars``, ``n_star_like``,
+    ``n_psf_stars``, ``star_count_ok``, ``quality_note`` and `PSF_METRICS`,
     the metrics of defocus rings, trails, double images, displaced light and streaks, ``is_blank``,
     ``extended_fraction``, and the table ``stars``. An aligned image also gets ``margin_fraction``, and one whose parts have
     changed places ``seam_row_px`` or ``seam_column_px``. Of a spectrum or an arc, only the background is measured.
@@ -226,6 +230,7 @@ class ImageQuality:
         gain, strips = frame.gain, frame.strips
         height = strips.detector_height if strips else image.shape[0]
         bin_factor = self.config.bin_factor or choose_bin_factor(scale_arcsec, height, image.shape[1])
+        _flag_bleeds(frame, image)
         quality = measure_quality(
             image,
             frame.mask,
@@ -246,9 +251,12 @@ class ImageQuality:
         image = image if quality.repaired_image is None else quality.repaired_image
         metrics: dict[str, Metric] = dict.fromkeys(PSF_METRICS)
         metrics |= _sky_metrics(sky, gain)
+        if crowding := measure_crowding(frame.assembled("quality"), sky):
+            metrics["sky_crowding"] = crowding
         metrics |= {
             "n_sources": len(quality.sources),
-            "n_stars": quality.n_star_like,
+            "n_stars": quality.n_stars,
+            "n_star_like": quality.n_star_like,
             "n_psf_stars": int(np.count_nonzero(quality.stars.is_psf)) if quality.has_psf else 0,
             "star_count_ok": quality.has_psf
             and quality.n_star_like * height / len(image) >= self.config.min_stars_sane,
@@ -256,6 +264,8 @@ class ImageQuality:
         }
         if quality.has_psf:
             metrics |= _psf_metrics(quality, scale_arcsec)
+            if quality.may_be_hits:
+                metrics["stars_may_be_hits"] = True
             fwhm = metrics["psf_fwhm_arcsec"]
             band = find_band(frame.info.band, frame.info.physical_filter)
             if isinstance(fwhm, float):
@@ -265,7 +275,7 @@ class ImageQuality:
         stars = star_columns(quality, scale_arcsec, gain=gain, exposure_time_s=frame.info.exposure_time_s)
         if strips is not None:
             stars["y"] = strips.to_detector(quality.stars.y).tolist()
-            strips.scale_counts(metrics, ("n_saturated_px", "n_bad_px", "n_sources", "n_stars"))
+            strips.scale_counts(metrics, ("n_saturated_px", "n_bad_px", "n_sources", "n_stars", "n_star_like"))
         metrics |= self._calibrator.run(frame, quality, stars, gain=gain)
         aperture_loss_mag = float(metrics["aperture_loss_mag"] or 0.0)
         if quality.has_psf:
@@ -300,17 +310,27 @@ class ImageQuality:
         return sky
 
 
+def _flag_bleeds(frame: Frame, image: Any) -> None:
+    if frame.mask is None:
+        return
+    saturation_e = statistics.median(amp.saturation * amp.gain for amp in frame.detector.amps)
+    if level := flag_bleeds(image, frame.mask, saturation_e / frame.gain):
+        frame.metrics["bleed_level_e"] = level * frame.gain
+
+
 def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: float) -> tuple[dict[str, Metric], Streaks]:
     """Return the metrics of rings, trails, double images, streaks and targets, and the streaks themselves."""
     sky, sources, morphology, mask = quality.sky, quality.sources, quality.morphology, frame.mask
     overview = make_overview(sky, mask)
     # Joined strips break a line into pieces. `payloads.quality.strips` finds such a piece, and asks for all rows.
     streaks = Streaks() if frame.strips else find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
-    if long_trails := find_long_trails(streaks.lines, quality.stars, overview, frame.assembled("quality")):
+    may_be_hit = quality.may_be_hits & (SIGMA_TO_FWHM * quality.stars.sigma_px < MAX_HIT_FWHM_PX)
+    certain_stars = quality.stars.select(~may_be_hit)
+    if long_trails := find_long_trails(streaks.lines, certain_stars, overview, frame.assembled("quality")):
         morphology, streaks = replace(morphology, trails=long_trails), Streaks()
     metrics = morphology.to_metrics(scale_arcsec)
     metrics |= measure_displaced_flux(quality, frame.assembled("quality"), mask, scale_arcsec=scale_arcsec)
-    metrics |= measure_telescope_motion(sources, scale_arcsec=scale_arcsec, morphology=morphology)
+    metrics |= measure_telescope_motion(sources, scale_arcsec=scale_arcsec, morphology=morphology, mask=mask)
     extended_fraction = measure_extended_fraction(overview, sky)
     metrics |= {"n_streaks": streaks.n, "extended_fraction": extended_fraction}
     metrics["is_blank"] = is_blank(

@@ -2,6 +2,7 @@
 
 A *hit* is a cosmic ray or a cluster of hot pixels. Hits can agree in size and shape as stars do, and there can be any
 number of them, so no count is evidence of stars. But a hit is narrow or rough, and its charge is limited.
+Where one image cannot decide, the sources are measured, and the verdict asks whether they recur in another exposure.
 """
 
 import math
@@ -19,14 +20,14 @@ from payloads.gaussian import MAX_HIT_FWHM_PX, SIGMA_TO_FWHM
 from payloads.quality.cores import replace_non_finite
 from payloads.quality.footprints import MIN_CONTRAST, Footprint
 from payloads.quality.sky import SkyBackground, Sources, sky_level_at
-from payloads.quality.spikes import NEIGHBOURS
-from payloads.quality.stars import Stars, estimate_snr, mark_star_locus
+from payloads.quality.spikes import NEIGHBOURS, is_narrow
+from payloads.quality.stars import Stars, mark_star_locus
 from payloads.quantiles import median, medians
 
-MAX_HIT_CHARGE_E = 20_000.0
-"""Maximum charge of a round hit. A particle that leaves more draws a track."""
-MIN_WIDTH_OVER_HITS = 1.4
-"""Factor by which a star must be wider than the typical hit of its image. Overlapping hits reach less."""
+MAX_HIT_CHARGE_E, MAX_SINGLE_HIT_CHARGE_E = 20_000.0, 60_000.0
+"""Maximum charge of the typical round hit of an image, and of any one. A particle that leaves more draws a track."""
+MIN_WIDTH_RATIO = 1.4
+"""Factor by which stars are wider than the typical hit of their image, and galaxies than stars. Blends reach less."""
 MIN_SMOOTH_FRACTION = 0.6
 """Fraction of a resolved source's light that a median filter leaves. It leaves little of a group of hits."""
 MAX_ROUGH_STAR_PX = 2.5
@@ -35,27 +36,22 @@ CORE_LEVEL = 0.4
 """Fraction of a source's peak above which a pixel belongs to its core."""
 MIN_SKIRT, MIN_RESOLVED_SKIRT = 0.015, 0.1
 """Minimum light in the pixels around the core, relative to the peak: for a star of one pixel, and for a resolved one."""
-MIN_FAINT_NARROW_ARCSEC = 1.5
+MIN_FAINT_NARROW_ARCSEC = 1.0
 """Minimum FWHM of faint stars that are as narrow as hits. Cameras at sites with better seeing have smaller pixels."""
-MIN_BRIGHT_FLUX_SIGMA, MAX_BRIGHT_AXIS_RATIO = 400.0, 1.2
-"""Minimum flux of the brightest of them in units of a pixel's noise, and their maximum relative axis ratio."""
-MAX_BLEND_FWHM_PX, MAX_SEPARATE_HITS = 3.5, 50
-"""Width that touching hits can reach, and the number of detections above which some will touch."""
-MAX_GROUP_FWHM_PX, MAX_GROUP_CHARGE_E = 6.0, 3 * MAX_HIT_CHARGE_E
-"""Width and charge up to which a single source may be a few crossing tracks."""
-MAX_MISFIT, MISFIT_NOISE_ALLOWANCE = 0.08, 1.5
-"""Maximum deviation of a star from a Gaussian in three quarters of its pixels: a fraction of its peak, plus a multiple of
-a pixel's noise. The other quarter may be hot pixels."""
-MAX_FITTED_SIGMA = 2.2
-"""Distance from a source's centre up to which its pixels are compared, in its standard deviations."""
+MIN_BRIGHT_FLUX_SIGMA, MAX_ROUND_AXIS_RATIO = 400.0, 1.2
+"""Minimum flux of the brightest of them in units of a pixel's noise, and the axis ratio of round sources."""
 MIN_BRIGHTNESS_RANGE = 3.0
 """Minimum flux of the brightest tenth of such stars, relative to the median source. Star counts give 7 or more."""
-MIN_UNSATURATED_KURTOSIS = 1.95
-"""Kurtosis below which bright stars may be wide only because their tops are cut off."""
+MAX_BLEND_FWHM_PX, MAX_SEPARATE_HITS = 3.5, 50
+"""Width that touching hits can reach, and the number of detections above which some will touch."""
+MAX_GROUP_FWHM_PX = 4.5
+"""Width that crossing tracks and alpha particles can reach."""
+MIN_LOCUS_FRACTION = 0.5
+"""Fraction of the sources that the stars must exceed. Hits have all shapes, so a few of them agree by chance."""
 MIN_LOCUS_STARS = 3
 """Number of sources whose common shape is no coincidence. Fewer must each look like a star."""
-SINGLE_STAR_MIN_FWHM_PX, SINGLE_STAR_MAX_AXIS_RATIO, SINGLE_STAR_MIN_SNR = 1.4, 2.5, 15.0
-"""Minimum width, maximum axis ratio and minimum signal-to-noise ratio of a source that is judged on its own."""
+SINGLE_STAR_MAX_AXIS_RATIO = 2.5
+"""Maximum axis ratio of a source that is judged on its own."""
 N_EXAMINED = 5
 """Number of sources of one shape whose pixels are examined."""
 N_EXAMINED_DETECTIONS = 100
@@ -84,17 +80,16 @@ class _Light(NamedTuple):
     skirt: float
     smooth_skirt: float
 
+    def has_skirt(self, width_px: float) -> bool:
+        return self.skirt >= min(MIN_SKIRT * width_px**2, MIN_RESOLVED_SKIRT)
+
     @property
     def is_smooth(self) -> bool:
         return self.smooth_fraction >= MIN_SMOOTH_FRACTION and self.smooth_skirt >= MIN_RESOLVED_SKIRT
 
     @property
-    def is_too_bright_for_hit(self) -> bool:
-        return self.charge_e > MAX_HIT_CHARGE_E and self.skirt >= MIN_SKIRT
-
-    @property
     def is_from_sky(self) -> bool:
-        return self.is_smooth or self.is_too_bright_for_hit
+        return self.is_smooth or (self.charge_e > MAX_HIT_CHARGE_E and self.skirt >= MIN_SKIRT)
 
 
 @dataclass(frozen=True)
@@ -117,27 +112,44 @@ class StarEvidence:
 
     def mark_stars(self, measured: Stars, is_candidate: NDArray[np.bool_]) -> NDArray[np.bool_]:
         """Return which candidates are stars: those of the most common shape, or else those that convince on their own."""
-        in_locus = self._mark_locus(measured, is_candidate)
+        in_locus = self._mark_sharpest_locus(measured, is_candidate)
         locus = measured.select(in_locus)
-        if len(locus) >= MIN_LOCUS_STARS and self._are_stars(locus) and not self._has_wider_stars(locus, measured):
+        is_plausible = self._may_be_stars(locus, measured)
+        if is_plausible and self._exceed_hits(locus):
             return in_locus
 
-        min_fwhm_px = SINGLE_STAR_MIN_FWHM_PX
-        has_hits = len(locus) >= MIN_LOCUS_STARS
-        if has_hits:
-            min_fwhm_px = MIN_WIDTH_OVER_HITS * min(median(_measure_width(locus)), MAX_HIT_FWHM_PX)
+        is_single = is_candidate & self._mark_distinct(measured)
+        if len(locus) >= MIN_LOCUS_STARS:
+            is_single &= _measure_width(measured) > MIN_WIDTH_RATIO * min(
+                median(_measure_width(locus)), MAX_HIT_FWHM_PX
+            )
+        for index in np.flatnonzero(is_single):
+            is_single[index] = self._exceed_hits(measured.select(np.arange(len(measured)) == index))
+        is_star = self._mark_locus(measured, is_single)
 
-        is_star = is_candidate & self._mark_distinct(measured) & (_measure_width(measured) >= min_fwhm_px)
-        for index in np.flatnonzero(is_star):
-            source = measured.select(np.arange(len(measured)) == index)
-            is_star[index] = self._are_stars(source) and not self._is_group_of_hits(source)
-        is_star = self._mark_locus(measured, is_star)
+        # Wider sources are galaxies or blends beside sharp stars, unless they too have one shape.
+        n_stars = np.count_nonzero(is_star)
+        are_alike = n_stars >= MIN_LOCUS_STARS and n_stars > MIN_LOCUS_FRACTION * np.count_nonzero(is_single)
+        if is_plausible and not are_alike:
+            return in_locus
 
-        if len(self.sources) > MAX_SEPARATE_HITS and np.count_nonzero(is_star) < MIN_LOCUS_STARS:
+        if n_stars < MIN_LOCUS_STARS and len(self.sources) > MAX_SEPARATE_HITS:
             for index in np.flatnonzero(is_star & (_measure_width(measured) <= MAX_BLEND_FWHM_PX)):
-                light = self._examine_typical(measured.select(np.arange(len(measured)) == index))
-                is_star[index] = light.is_too_bright_for_hit
+                is_star[index] = self._outshine_hits(measured.select(np.arange(len(measured)) == index))
         return is_star
+
+    def may_be_hits(self, measured: Stars) -> bool:
+        """Return whether only another exposure, or a catalogue, can show that the PSF stars are stars."""
+        stars = measured.select(measured.is_psf)
+        width_px = median(_measure_width(stars))
+        if width_px > MAX_GROUP_FWHM_PX:
+            return False
+        if len(stars) >= MIN_LOCUS_STARS:
+            stand_out = width_px > MAX_ROUGH_STAR_PX or _outnumber_hits(stars, measured)
+            return not ((stand_out and self._exceed_hits(stars)) or self._has_bright_stars)
+
+        is_among_hits = np.count_nonzero(is_narrow(self.sources, self.sky)) >= len(stars) + MIN_LOCUS_STARS
+        return bool(is_among_hits) or not self._outshine_hits(stars)
 
     def has_light_from_sky(self) -> bool:
         """Return whether any detection is more than a hit, even if it cannot be measured as a star."""
@@ -158,56 +170,51 @@ class StarEvidence:
         in_locus[is_candidate] = mark_star_locus(measured.select(is_candidate), pixel_noise=self.sky.noise or 0.0)
         return in_locus
 
-    def _mark_distinct(self, measured: Stars) -> NDArray[np.bool_]:
-        """Return which sources are compact, and stand out from the noise and from the structure of a flat field."""
-        is_compact = (measured.major_px / measured.sigma_px) ** 2 <= SINGLE_STAR_MAX_AXIS_RATIO
-        is_significant = estimate_snr(measured, self.sky.noise or 0.0) >= SINGLE_STAR_MIN_SNR
-        return np.asarray(is_compact & is_significant & (measured.peak > MIN_CONTRAST * measured.background))
+    def _mark_sharpest_locus(self, measured: Stars, is_candidate: NDArray[np.bool_]) -> NDArray[np.bool_]:
+        """Return the locus, or a larger one of narrower sources. A few bright galaxies can outweigh faint stars."""
+        in_locus = self._mark_locus(measured, is_candidate)
+        if not in_locus.any():
+            return in_locus
 
-    def _are_stars(self, group: Stars) -> bool:
-        """Return whether one source, or several of one shape, cannot be hits."""
+        is_narrower = is_candidate & (MIN_WIDTH_RATIO * measured.sigma_px < median(measured.sigma_px[in_locus]))
+        in_narrower = self._mark_locus(measured, is_narrower)
+        if in_narrower.sum() > in_locus.sum() and self._may_be_stars(measured.select(in_narrower), measured):
+            return in_narrower
+        return in_locus
+
+    def _mark_distinct(self, measured: Stars) -> NDArray[np.bool_]:
+        """Return which sources are compact, and stand out from the structure of a flat field."""
+        is_compact = _measure_axis_ratio(measured) <= SINGLE_STAR_MAX_AXIS_RATIO
+        return np.asarray(is_compact & (measured.peak > MIN_CONTRAST * measured.background))
+
+    def _may_be_stars(self, locus: Stars, measured: Stars) -> bool:
+        """Return whether several sources of one shape have the profile of stars, and are no chance group of hits."""
+        is_round_pair = len(locus) == 2 and (_measure_axis_ratio(locus) < MAX_ROUND_AXIS_RATIO).all()
+        if len(locus) < MIN_LOCUS_STARS and not is_round_pair:
+            return False
+        width_px = median(_measure_width(locus))
+        if width_px >= MAX_HIT_FWHM_PX:
+            return not is_round_pair and self._exceed_hits(locus)
+
+        if not _outnumber_hits(locus, measured):
+            return False
+        light = self._examine_typical(locus)
+        fwhm_arcsec = SIGMA_TO_FWHM * median(locus.sigma_px) * (self.scale_arcsec or math.inf)
+        return light.has_skirt(width_px) and (fwhm_arcsec >= MIN_FAINT_NARROW_ARCSEC or self._outshine_hits(locus))
+
+    def _exceed_hits(self, group: Stars) -> bool:
+        """Return whether one source, or several of one shape, have a star's profile and are wider or brighter than a hit."""
         light = self._examine_typical(group)
         width_px = median(_measure_width(group))
-        if width_px > MAX_BLEND_FWHM_PX:
-            return light.is_smooth
-
-        if light.skirt < min(MIN_SKIRT * width_px**2, MIN_RESOLVED_SKIRT):
-            return False
         if width_px > MAX_ROUGH_STAR_PX:
-            return light.is_smooth
+            return light.is_smooth and (width_px > MAX_BLEND_FWHM_PX or light.has_skirt(width_px))
+
         is_resolved = width_px >= MAX_HIT_FWHM_PX and (light.is_smooth or light.skirt >= MIN_RESOLVED_SKIRT)
-        if is_resolved or light.is_too_bright_for_hit:
-            return True
+        return light.has_skirt(width_px) and (is_resolved or self._outshine_hits(group))
 
-        fwhm_arcsec = SIGMA_TO_FWHM * median(group.sigma_px) * (self.scale_arcsec or math.inf)
-        return fwhm_arcsec >= MIN_FAINT_NARROW_ARCSEC and self._has_bright_stars
-
-    def _is_group_of_hits(self, source: Stars) -> bool:
-        """Return whether a single source is small and faint enough to be crossing tracks, and has no star's profile."""
-        if _measure_width(source)[0] > MAX_GROUP_FWHM_PX or self._examine_typical(source).charge_e > MAX_GROUP_CHARGE_E:
-            return False
-
-        radius = math.ceil(MAX_FITTED_SIGMA * source.major_px[0])
-        stamp, dx, dy = self._cut_out(source.x[0], source.y[0], radius, source.background[0])
-        dy = dy[:, np.newaxis]
-        distance_squared = (source.iyy * dx**2 + source.ixx * dy**2 - 2.0 * source.ixy * dx * dy) / source.sigma_px**4
-        is_fitted = distance_squared < MAX_FITTED_SIGMA**2
-
-        pixels = stamp[is_fitted]
-        profile = np.exp(-0.5 * distance_squared[is_fitted])
-        peak = (pixels @ profile) / (profile @ profile)
-        misfit = np.quantile(np.abs(pixels - peak * profile), 0.75)
-        return bool(misfit > MAX_MISFIT * peak + MISFIT_NOISE_ALLOWANCE * (self.sky.noise or 0.0))
-
-    def _has_wider_stars(self, locus: Stars, measured: Stars) -> bool:
-        """Return whether a faint, narrow locus is one of hits, because the brightest sources are far wider stars."""
-        width_px = median(_measure_width(locus))
-        if width_px >= MAX_HIT_FWHM_PX or self._examine_typical(locus).is_too_bright_for_hit:
-            return False
-
-        bright = measured.select(np.arange(len(measured)) < max(len(measured) / 10, MIN_LOCUS_STARS))
-        is_saturated = median(bright.named_higher_moments()["kurtosis"]) < MIN_UNSATURATED_KURTOSIS
-        return not is_saturated and median(_measure_width(bright)) > MIN_WIDTH_OVER_HITS * width_px
+    def _outshine_hits(self, group: Stars) -> bool:
+        limit_e = MAX_HIT_CHARGE_E if len(group) >= MIN_LOCUS_STARS else MAX_SINGLE_HIT_CHARGE_E
+        return self._examine_typical(group).charge_e > limit_e
 
     @cached_property
     def _has_bright_stars(self) -> bool:
@@ -219,8 +226,8 @@ class StarEvidence:
         n_bright = min(math.ceil(len(sources) / 10), N_EXAMINED_DETECTIONS)
 
         # A drift elongates all stars in one way, whereas a track is the longer the more charge it has.
-        axis_ratios = (sources.major_px / sources.sigma_px) ** 2
-        is_round = axis_ratios[:n_bright] <= MAX_BRIGHT_AXIS_RATIO * median(axis_ratios)
+        axis_ratios = _measure_axis_ratio(sources)
+        is_round = axis_ratios[:n_bright] <= MAX_ROUND_AXIS_RATIO * median(axis_ratios)
         has_skirt = np.array([light.skirt >= MIN_SKIRT for light in self._examine_detections(n_bright)])
         return bool(np.mean(is_round & has_skirt & (sources.flux[:n_bright] > min_flux)) > 0.5)
 
@@ -235,19 +242,15 @@ class StarEvidence:
         examined = np.array([self._examine(*source) for source in first.tolist()])
         return _Light(*medians(examined.T).tolist())
 
-    def _cut_out(
-        self, x: float, y: float, radius: int, level: float
-    ) -> tuple[NDArray[np.float32], NDArray[np.floating], NDArray[np.floating]]:
-        """Return the light above a level around a position, and the offsets of its columns and of its rows."""
+    def _examine(self, x: float, y: float, sigma_px: float, level: float) -> _Light:
+        radius = math.ceil(2.0 * sigma_px) + 1
         column = max(round(x) - radius, 0)
         row = max(round(y) - radius, 0)
         stamp = self.image[row : row + 2 * radius + 1, column : column + 2 * radius + 1]
         stamp = replace_non_finite(stamp - np.float32(level))
-        return stamp, np.arange(stamp.shape[1]) + (column - x), np.arange(stamp.shape[0]) + (row - y)
 
-    def _examine(self, x: float, y: float, sigma_px: float, level: float) -> _Light:
-        stamp, dx, dy = self._cut_out(x, y, math.ceil(2.0 * sigma_px) + 1, level)
-
+        dx = np.arange(stamp.shape[1]) + (column - x)
+        dy = np.arange(stamp.shape[0]) + (row - y)
         row_weights = np.exp(-0.5 * (dy / sigma_px) ** 2)
         column_weights = np.exp(-0.5 * (dx / sigma_px) ** 2)
         flux = float(row_weights @ stamp @ column_weights)
@@ -277,7 +280,7 @@ def find_hit_width_limit(footprints: list[Footprint]) -> float:
 
     star_width_px = median(np.array([item.minor_px for item in wide_stars]))
     limit_px = min(MAX_WIDE_HIT_PX, MAX_WIDE_HIT_RATIO * star_width_px)
-    narrow_stars = _select_common_shape([item for item in footprints if item.minor_px < limit_px])
+    narrow_stars = _select_common_shape([item for item in footprints if item.minor_px <= MAX_WIDE_HIT_PX])
     return 0.0 if len(narrow_stars) >= len(wide_stars) else limit_px
 
 
@@ -295,11 +298,19 @@ def _select_common_shape(footprints: list[Footprint]) -> list[Footprint]:
     return group if len(group) >= max(2, len(footprints) / 2) else []
 
 
+def _outnumber_hits(group: Stars, measured: Stars) -> bool:
+    return bool(len(group) > MIN_LOCUS_FRACTION * np.count_nonzero(_measure_width(measured) < MAX_HIT_FWHM_PX))
+
+
 def _measure_skirt(stamp: NDArray[np.float32]) -> float:
     peak = max(float(stamp.max()), 1e-30)
     is_core = stamp > CORE_LEVEL * peak
     is_around = (cv2.dilate(is_core.view(np.uint8), NEIGHBOURS) > 0) & ~is_core
     return median(stamp[is_around]) / peak if is_around.any() else CORE_LEVEL
+
+
+def _measure_axis_ratio(sources: Stars | Sources) -> NDArray[np.float64]:
+    return np.asarray((sources.major_px / sources.sigma_px) ** 2)
 
 
 def _measure_width(stars: Stars) -> NDArray[np.float64]:

@@ -8,9 +8,10 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.mask import CR, SAT, SUSPECT
+from payloads.mask import CR
 from payloads.quality.bright_pixels import SMOOTHING_FILTER, SMOOTHING_VARIANCE
 from payloads.quality.morphology import Morphology
+from payloads.quality.saturation import is_saturated
 from payloads.quality.sky import SkyBackground, Sources, sky_level_at
 from payloads.quality.spikes import repair_spikes
 from payloads.quality.star_evidence import StarEvidence
@@ -151,11 +152,7 @@ class StarSearch:
         """Leave out sources with a saturated pixel near their centre. In the Milky Way they would use up all candidates."""
         if self.mask is None or len(indices) <= n_max:
             return indices
-        near = np.arange(-2, 3)
-        rows = np.rint(self.sources.y[indices]).astype(np.intp)[:, None, None] + near[:, None]
-        columns = np.rint(self.sources.x[indices]).astype(np.intp)[:, None, None] + near
-        is_saturated = (self.mask[rows, columns] & (SAT | SUSPECT)).any(axis=(1, 2))
-        return np.asarray(indices[~is_saturated])
+        return np.asarray(indices[~is_saturated(self.mask, self.sources.x[indices], self.sources.y[indices])])
 
     def _measure_moments(
         self, x: NDArray[np.float64], y: NDArray[np.float64], half_size_px: int, sigma_px: float

@@ -5,7 +5,7 @@ of a cutout. Positions are complex numbers, column + 1j * row, in pixels of the 
 """
 
 import math
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import cv2
@@ -21,10 +21,10 @@ from payloads.quantiles import medians
 
 Cells = NDArray[np.float32]
 
-N_CANDIDATES, MIN_STARS, MAX_STARS = 40, 3, 9
-"""Number of brightest unsaturated sources among which the stars are chosen, and the numbers of stars in a stack."""
-MAX_CANDIDATES = 400
-"""Maximum number of sources that are examined, including the saturated ones."""
+MIN_STARS, MAX_STARS = 3, 9
+"""Numbers of stars in a stack."""
+CANDIDATES_PER_STAR = 4.4
+"""Number of brightest unsaturated sources among which the stars are chosen, for each that is wanted."""
 MIN_RELATIVE_HEIGHT, BRIGHT_PEAK_SIGMA = 0.5, 100.0
 """A further star must reach this fraction of the third highest peak, or this multiple of the noise. Fainter ones would
 only add noise to a quartile."""
@@ -49,19 +49,11 @@ class StarCutouts(NamedTuple):
     far_cell_px: float
 
 
-def _find_peaks(sky: SkyBackground, sources: Sources, mask: NDArray[np.int32] | None, fwhm_px: float) -> list[complex]:
-    """Return the highest unsaturated peaks that are well apart, highest first."""
+def _measure_peaks(
+    sky: SkyBackground, sources: Sources, mask: NDArray[np.int32] | None, *, fwhm_px: float, side: int
+) -> Iterator[tuple[complex, float, bool]]:
+    """Yield the peak of each source, its mean height in a square of ``side`` blocks, and whether it is saturated."""
     plane, block_px = sky.subtracted_image, sky.bin_factor
-    side = 2 * round(0.25 * fwhm_px / block_px) + 1
-    heights: dict[complex, float] = {}
-    # A cluster of hot pixels or a cosmic ray is narrower than the stars, and would cut their light out of the stack.
-    sources = sources.select(np.flatnonzero(sources.sigma_px > 0.3 * fwhm_px))
-    # In a deep exposure, the brightest sources are all saturated, and would leave too few stars for a clean stack.
-    is_usable = np.ones(len(sources), np.bool_)
-    if mask is not None:
-        centres = np.ravel_multi_index((sources.y.astype(np.intp), sources.x.astype(np.intp)), mask.shape, mode="clip")
-        is_usable = (mask.flat[centres] & (SAT | SUSPECT)) == 0
-    sources = sources.select(np.flatnonzero(np.cumsum(is_usable) <= N_CANDIDATES)[-MAX_CANDIDATES:])
     for x, y, major_px in zip(sources.x.tolist(), sources.y.tolist(), sources.major_px.tolist(), strict=True):
         radius = math.ceil(min(major_px, 3.0 * NEAR_FWHM * fwhm_px) / block_px) + side // 2
         x0, y0 = max(int(x / block_px) - radius, 0), max(int(y / block_px) - radius, 0)
@@ -70,20 +62,45 @@ def _find_peaks(sky: SkyBackground, sources: Sources, mask: NDArray[np.int32] | 
             _, height, _, (column, row) = cv2.minMaxLoc(
                 cv2.blur(surroundings, (side, side)) if side > 1 else surroundings
             )
-            heights[block_px * complex(x0 + column + 0.5, y0 + row + 0.5) - (0.5 + 0.5j)] = height
-    chosen: list[complex] = []
+            peak = block_px * complex(x0 + column + 0.5, y0 + row + 0.5) - (0.5 + 0.5j)
+            yield (
+                peak,
+                height,
+                mask is not None and bool((mask[_around(peak, side * block_px)] & (SAT | SUSPECT)).any()),
+            )
+
+
+def _find_peaks(
+    sky: SkyBackground, sources: Sources, mask: NDArray[np.int32] | None, *, fwhm_px: float, n_max: int
+) -> list[complex]:
+    """Return the highest unsaturated peaks that are well apart, highest first."""
+    plane, block_px = sky.subtracted_image, sky.bin_factor
+    side = 2 * round(0.25 * fwhm_px / block_px) + 1
+    # A cluster of hot pixels or a cosmic ray is narrower than the stars, and would cut their light out of the stack.
+    sources = sources.select(np.flatnonzero(sources.sigma_px > 0.3 * fwhm_px))
+
+    heights: dict[complex, float] = {}
+    saturated: list[complex] = []
+    for peak, height, is_saturated in _measure_peaks(sky, sources, mask, fwhm_px=fwhm_px, side=side):
+        if is_saturated:
+            saturated.append(peak)
+        else:
+            heights[peak] = height
+        if len(heights) >= CANDIDATES_PER_STAR * n_max:
+            break
+
+    chosen = np.array(saturated, dtype=np.complex128)
     peaks: list[complex] = []
     for peak in sorted(heights, key=heights.__getitem__, reverse=True):
         third_height = heights[peaks[MIN_STARS - 1]] if len(peaks) >= MIN_STARS else 0.0
         min_height = min(MIN_RELATIVE_HEIGHT * third_height, BRIGHT_PEAK_SIGMA * sky.block_noise / side)
-        if heights[peak] <= min_height or len(peaks) == MAX_STARS:
+        if heights[peak] <= min_height or len(peaks) == n_max:
             break
-        if all(abs(peak - other) >= NEAR_FWHM * fwhm_px for other in chosen):
-            chosen.append(peak)
-            is_saturated = mask is not None and (mask[_around(peak, side * block_px)] & (SAT | SUSPECT)).any()
+        if (np.abs(chosen - peak) >= NEAR_FWHM * fwhm_px).all():
+            chosen = np.append(chosen, peak)
             # In a corner, two quadrants of the folded cutout are empty, which would make a diagonal pattern.
             to_sides = [min(at, block_px * n - at) for at, n in zip((peak.imag, peak.real), plane.shape, strict=True)]
-            if not is_saturated and min(to_sides) > fwhm_px and max(to_sides) > NEAR_FWHM * fwhm_px:
+            if min(to_sides) > fwhm_px and max(to_sides) > NEAR_FWHM * fwhm_px:
                 peaks.append(peak)
     return peaks
 
@@ -119,7 +136,13 @@ def _cut_near(image: Cells, level: float, peak: complex, fwhm_px: float, half_ce
 
 
 def cut_out_stars(
-    image: Cells, mask: NDArray[np.int32] | None, sky: SkyBackground, sources: Sources, *, fwhm_px: float
+    image: Cells,
+    mask: NDArray[np.int32] | None,
+    sky: SkyBackground,
+    sources: Sources,
+    *,
+    fwhm_px: float,
+    n_max: int = MAX_STARS,
 ) -> StarCutouts | None:
     """Return the cutouts of the brightest unsaturated stars; None if there are too few.
 
@@ -130,7 +153,7 @@ def cut_out_stars(
     fwhm_px
         Approximate width of the sources in their narrowest direction.
     """
-    peaks = _find_peaks(sky, sources, mask, fwhm_px)
+    peaks = _find_peaks(sky, sources, mask, fwhm_px=fwhm_px, n_max=n_max)
     factor = math.ceil(FAR_CELL_FWHM * fwhm_px / sky.bin_factor - 0.25) or 1
     height, width = (side // factor for side in sky.subtracted_image.shape)
     if len(peaks) < MIN_STARS or min(height, width) < 2.0 * NEAR_FWHM:

@@ -10,12 +10,13 @@ from numpy.typing import NDArray
 
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.measured import Metric
-from payloads.quality.displaced_light import measure_displaced_light
+from payloads.quality.displaced_light import MIN_CONFIRMED_FRACTION, measure_displaced_light
 from payloads.quality.measure import QualityResult
 from payloads.quality.morphology import Morphology
+from payloads.quality.saturation import select_unsaturated
 from payloads.quality.sky import Sources
 from payloads.quality.star_search import MIN_SIGMA_PX
-from payloads.quality.star_stack import cut_out_stars
+from payloads.quality.star_stack import MAX_STARS, cut_out_stars
 from payloads.quality.stars import close_pairs
 from payloads.quantiles import median, medians
 
@@ -37,6 +38,8 @@ N_DISTANT_SOURCES, MIN_DISTANT_PAIRS = 16, 5
 """Number of brightest sources whose companions are sought in the whole image, and the minimum number that must have one."""
 MIN_LINES, LINE_WIDTH_RATIO = 4, 4.0
 """Minimum number of parallel lines on which double images lie, and the width of a line relative to the position errors."""
+MIN_RICH_SOURCES, N_STARS_IF_RICH = 1000, 40
+"""In a field with this many sources, any doubt is settled with a larger stack, in which the stars' neighbours cancel."""
 MIN_COMPANION_FLUX = 0.15
 """Minimum relative flux of a distant companion. Crosstalk and reflections give fainter images at a constant offset."""
 
@@ -52,8 +55,12 @@ def measure_displaced_flux(
     if len(sources) and not morphology.is_defocused:
         width_px = morphology.minor_px or median((sources.sigma_px**2 / sources.major_px)[:MIN_SOURCES])
         pixels = image if quality.repaired_image is None else quality.repaired_image
-        stars = cut_out_stars(pixels, mask, quality.sky, sources, fwhm_px=SIGMA_TO_FWHM * max(width_px, MIN_SIGMA_PX))
-        light = stars and measure_displaced_light(stars)
+        fwhm_px = SIGMA_TO_FWHM * max(width_px, MIN_SIGMA_PX)
+        for n_max in (MAX_STARS, N_STARS_IF_RICH):
+            stars = cut_out_stars(pixels, mask, quality.sky, sources, fwhm_px=fwhm_px, n_max=n_max)
+            light = stars and measure_displaced_light(stars)
+            if len(sources) < MIN_RICH_SOURCES or (light and light.fraction < MIN_CONFIRMED_FRACTION):
+                break
     return {
         "displaced_flux_fraction": None if light is None else light.fraction,
         "displaced_flux_distance_arcsec": light.distance_px * scale_arcsec if light and light.fraction else None,
@@ -95,7 +102,11 @@ def _find_distant_doubles(
 
 
 def measure_telescope_motion(
-    sources: Sources, *, scale_arcsec: float, morphology: Morphology | None = None
+    sources: Sources,
+    *,
+    scale_arcsec: float,
+    morphology: Morphology | None = None,
+    mask: NDArray[np.int32] | None = None,
 ) -> dict[str, Metric]:
     """Return how long the sources are, and how many have a companion at the same distance and direction.
 
@@ -104,6 +115,8 @@ def measure_telescope_motion(
     morphology
         If the sources are trails, the length of the trails replaces that of the detected fragments. Fragments of rings
         and trails do not count as double images.
+    mask
+        The mask planes. Saturated sources give no lengths, because they bleed.
 
     Returns
     -------
@@ -118,7 +131,9 @@ def measure_telescope_motion(
     n = min(len(sources), N_BRIGHTEST_SOURCES)
     if n < MIN_SOURCES:
         return metrics
-    major, width = sources.major_px[:n], np.maximum(sources.sigma_px[:n], 0.3)
+    unsaturated = select_unsaturated(sources, mask, n)
+    shapes = unsaturated if len(unsaturated) >= MIN_SOURCES else sources
+    major, width = shapes.major_px[:n], np.maximum(shapes.sigma_px[:n], 0.3)
     length_arcsec = median(major) * scale_arcsec * 12.0**0.5
     metrics["source_length_arcsec"] = length_arcsec
     metrics["source_axis_ratio"] = median((major / width) ** 2)

@@ -67,7 +67,7 @@ def _make_fwhm_spec(read: Callable[[ExposureTable], Array]) -> QuantitySpec:
 
 
 def _read_log_sky_excess(table: ExposureTable) -> Array:
-    excess = table.level_e / table.dark_level_e / np.fmax(table.moon_ratio, 1.0)
+    excess = table.level_without_stars_e / table.dark_level_e / np.fmax(table.moon_ratio, 1.0)
     return np.log(np.where(excess > 0, excess, math.nan))
 
 

@@ -9,7 +9,15 @@ from payloads.verdict.limits import make_check, measure_miss_factor
 from payloads.verdict.models import Cause
 from payloads.verdict.precedence import rank_causes
 from payloads.verdict.sentences import describe_miss
-from payloads.verdict.verdict import Check, NotMeasured, Verdict, capitalise, describe_since, find_explanation
+from payloads.verdict.verdict import (
+    Check,
+    NotMeasured,
+    UnmeasuredCode,
+    Verdict,
+    capitalise,
+    describe_since,
+    find_explanation,
+)
 
 REQUEST_LIMIT_SOURCE = "The exposure asked for it. (the request)"
 """The `Check.source` of a limit that was given in a processing request."""
@@ -59,16 +67,18 @@ def decide_verdict(
 def _find_worst_grade(
     missed: Sequence[Check], causes: Sequence[Cause], not_measured: Sequence[NotMeasured]
 ) -> Judgement:
-    """Return the grade of an exposure. Without a FWHM, it cannot be Good."""
+    """Return the grade of an exposure. Without a FWHM of confirmed stars, it cannot be Good."""
     grades = [cause.grade for cause in causes]
     grades += [check.judgement for check in missed]
-    if _find_missing_fwhm(not_measured):
+    if _find_unmeasured(not_measured, LimitedQuantity.IMAGE_QUALITY):
         grades.append(Judgement.CANNOT_TELL)
+    if _find_unmeasured(not_measured, UnmeasuredCode.RECURRENCE):
+        grades.append(Judgement.USABLE)
     return find_worst(grades) or Judgement.GOOD
 
 
-def _find_missing_fwhm(not_measured: Sequence[NotMeasured]) -> NotMeasured | None:
-    return next((entry for entry in not_measured if entry.code == LimitedQuantity.IMAGE_QUALITY), None)
+def _find_unmeasured(not_measured: Sequence[NotMeasured], code: str) -> NotMeasured | None:
+    return next((entry for entry in not_measured if entry.code == code), None)
 
 
 def _find_implied_misses(missed: Sequence[Check], causes: Sequence[Cause]) -> list[Check]:
@@ -112,9 +122,13 @@ def _describe_reason(
         if (needs_numbers and has_no_other_cause) or (is_declared and decides_grade):
             sentences.append(describe_miss(check, fwhm_arcsec, is_declared=is_declared))
 
-    missing_fwhm = _find_missing_fwhm(verdict.not_measured)
+    missing_fwhm = _find_unmeasured(verdict.not_measured, LimitedQuantity.IMAGE_QUALITY)
     if needs_numbers and missing_fwhm and verdict.judgement is Judgement.CANNOT_TELL:
         sentences.append(f"{capitalise(missing_fwhm.why)}. The FWHM could not be measured.")
+
+    recurrence = _find_unmeasured(verdict.not_measured, UnmeasuredCode.RECURRENCE)
+    if recurrence and verdict.judgement is Judgement.USABLE:
+        sentences.append(f"{capitalise(recurrence.why)}.")
     return " ".join(sentences)
 
 

@@ -19,6 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import SIGMA_TO_FWHM
+from payloads.quantiles import median
 from payloads.verdict import optics
 from payloads.verdict.contributions import (
     MONITOR_ERROR,
@@ -109,6 +110,11 @@ class _Cells:
     errors: Array
 
 
+def _find_median(values: Array) -> float:
+    measured = values[np.isfinite(values)]
+    return median(measured) if len(measured) else math.nan
+
+
 def _average_cells(shapes: FieldShapes) -> _Cells | None:
     """Average neighbouring detectors; None if no detector has a width."""
     is_measured = np.isfinite(shapes.fwhm_arcsec) & np.isfinite(shapes.e1) & np.isfinite(shapes.e2)
@@ -123,10 +129,10 @@ def _average_cells(shapes: FieldShapes) -> _Cells | None:
     table = np.column_stack(
         (x, y, width2, np.zeros(len(x)), e1, e2, *(moment[is_measured] for moment in higher_moments))
     )
-    n_stars = np.maximum(shapes.n_stars[is_measured], 1.0)
+    n_stars = np.fmax(shapes.n_stars[is_measured], 1.0)
     groups = [cell == label for label in np.unique(cell)]
     centres = np.array([table[members, :2].mean(axis=0) for members in groups])
-    medians = np.array([np.median(table[members, 2:], axis=0) for members in groups])
+    medians = np.array([[_find_median(column) for column in table[members, 2:].T] for members in groups])
     n = np.array([[n_stars[members].sum(), min(np.count_nonzero(members), 4)] for members in groups])
     errors = np.hypot(STAR_SCATTER / np.sqrt(n[:, :1]), SCATTER_FLOORS / np.sqrt(n[:, 1:]))
     kurtosis_change = np.nan_to_num(np.abs(optics.SEEING_KURTOSIS - medians[:, 4]))
@@ -313,9 +319,7 @@ def separate_contributions(
         return None
     auxiliary = auxiliary or AuxiliaryMeasurements()
     problem = _Problem(cells, auxiliary, optics.Telescope.at_field_angles(camera, band, cells.x, cells.y), pixel_arcsec)
-    mean_star = np.array(
-        [np.median(column[np.isfinite(column)]) if np.isfinite(column).any() else math.nan for column in cells.values.T]
-    )
+    mean_star = np.array([_find_median(column) for column in cells.values.T])
     mean_star[0] = np.median(cells.width2)
     return _summarise_best_fit(
         _fit_from_several_starts(problem, mean_star, auxiliary), problem, mean_star=mean_star, auxiliary=auxiliary

@@ -9,6 +9,7 @@ import math
 
 from payloads.measured import as_finite_float
 from payloads.verdict.estimators import BAD_FWHM_RATIO, MAX_GOOD_FWHM_RATIO, MIN_BASELINE_EXPOSURES, Baseline
+from payloads.verdict.formatting import format_names
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.signals import BaselineQuantity, Signals
 from payloads.verdict.star_shapes import has_rings, has_trails
@@ -168,6 +169,12 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
         unmeasured.append((UnmeasuredCode.PENDING_DETECTORS.value, "Remaining CCDs", reason))
     if features.psf is None and (on_fwhm is None or on_fwhm.limit is not None):
         unmeasured.append((LimitedQuantity.IMAGE_QUALITY, "FWHM", _explain_missing_psf(signals)))
+    if features.sources and features.sources.outliers:
+        reason = "no other CCD shows such rings, trails or double images, so they are probably bleeds or blends"
+        unmeasured.append(("outliers", f"Star shapes on {format_names(features.sources.outliers)}", reason))
+    if signals.counts.are_unconfirmed:
+        reason = "the sources may be cosmic rays: no other exposure shows them"
+        unmeasured.append((UnmeasuredCode.RECURRENCE, "Recurrence of the stars", reason))
     if features.psf is not None and on_fwhm is None and signals.blur.expected_fwhm is None:
         unmeasured.append(("baseline", "Usual FWHM", "this telescope has no other exposures in focus yet"))
     if signals.light.extinction is None and on_flux is not None and on_flux.limit is not None:

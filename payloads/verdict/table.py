@@ -179,6 +179,8 @@ class ExposureTable:
 
     level_e = Column("background.level_e")
     noise_e = Column("background.noise_e", is_positive=True)
+    level_without_stars_e = Column("background.level_without_stars_e")
+    crowding = Column("background.crowding")
     dark_level_e = Column("background.dark_level_e", is_positive=True)
     moon_ratio = Column("background.moon_ratio", is_positive=True)
     sun_altitude_deg = Column("background.sun_altitude_deg")

@@ -48,6 +48,7 @@ class UnmeasuredCode(StrEnum):
 
     TRANSPARENCY = "transparency"
     FOCUS = "focus"
+    RECURRENCE = "recurrence"
     PIXEL_SCALE = "pixel_scale"
     """The camera has none, so that all sizes are in pixels."""
 

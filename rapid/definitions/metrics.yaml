@@ -186,7 +186,8 @@ metrics:
   moon_illuminated_fraction: {title: Moon illumination, decimals: 2, of_exposure: true, description: "Fraction of the moon's disc that is lit."}
   moon_altitude_deg: {title: Moon altitude, decimals: 0, of_exposure: true, description: "Angle of the moon above the horizon."}
   sun_altitude_deg: {title: Sun altitude, decimals: 0, of_exposure: true, description: "Angle of the sun above the horizon; below -18 it is night."}
-  n_stars: {title: Stars, description: "Number of detected stars."}
+  n_star_like: {title: Compact sources, description: "Number of stars and small galaxies, which measures the depth."}
+  n_stars: {title: Stars, description: "Number of detected stars, without resolved galaxies. Above 300 sources, it is estimated from a sample."}
   n_stars_median: {title: Stars per CCD}
   n_stars_total: {title: Stars, column: true, rubintv: {image_quality: {name: Stars, digits: 6}}}
   mount_motion_image_degradation_arcsec:
@@ -295,6 +296,9 @@ metrics:
 
   # Stars
   quality_mode: {title: Measurement mode, description: "The kind of image that was measured; photo means stars in focus."}
+  stars_may_be_hits: {title: Stars may be cosmic rays, description: "Present if the PSF stars are so sharp or so few that one image cannot tell them from cosmic rays."}
+  sky_crowding: {title: Crowding, decimals: 1, description: "Variance of the background relative to that from pixel to pixel, if faint stars or other structure clearly raise it."}
+  bleed_level_e: {title: Level of bleeds, decimals: 0, description: "Present if stars bleed below the camera's saturation level. Pixels near this level are flagged as suspect."}
   star_count_ok: {title: Enough stars for the PSF, description: "Whether enough stars were found to measure the PSF."}
   n_sources: {title: Detected sources, description: "Number of detected sources."}
   n_psf_stars: {title: Stars used for the PSF, consdb: {detector: n_psf_star, visit: n_psf_star, visit_total: n_psf_star}, description: "Number of stars on which the PSF was measured."}

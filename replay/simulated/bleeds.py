@@ -24,7 +24,7 @@ class Bleeds(FiniteFrozenModel):
     )
 
 
-def _spill(column: NDArray[np.float32], full_well_e: float) -> None:
+def spill_column(column: NDArray[np.float32], full_well_e: float) -> None:
     """Move the excess charge of a column to the nearest pixels with room, half each way. At the ends it is drained."""
     half_excess = 0.5 * np.maximum(column - full_well_e, 0.0).astype(np.float64)
     np.minimum(column, full_well_e, out=column)
@@ -42,7 +42,7 @@ def add_bleeds(signal_e: NDArray[np.float32], detector: Detector, bleeds: Bleeds
         full_well_e = bleeds.full_well * amp.saturation * amp.gain
         pixels = signal_e[amp.trimmed.slices]
         for x in np.flatnonzero(pixels.max(axis=0) > full_well_e):
-            _spill(pixels[:, x], full_well_e)
+            spill_column(pixels[:, x], full_well_e)
 
 
 def add_edge_bleed(segment_adu: NDArray[np.int32], amp: Amp, bleeds: Bleeds) -> None:

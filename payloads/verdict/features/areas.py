@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 from payloads import quantiles
 from payloads.quality.area_grid import ARE_AREAS_ADJACENT, AREAS_PER_SIDE, N_AREAS, Array
 from payloads.verdict.features.inputs import DetectorLike, read_column
+from payloads.verdict.features.quorum import has_quorum
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera
 
@@ -230,7 +231,7 @@ def compare_areas(
     is_edge = np.hypot(areas.x_deg, areas.y_deg) > (unvignetted_radius_deg or math.inf)
     flux_ratio, is_shadow = _compare_flux(areas, sky_e, dark_sky_e=dark_sky_e, found=found_fraction)
     is_vignetted = (flux_ratio > MIN_VIGNETTED_FLUX) & (is_edge | (is_shadow & _is_ring(areas, is_shadow)))
-    darkest_sky_e = _percentile(sky_e[~is_shadow & ~is_edge], 100.0 - BEST_PERCENTILE)
+    darkest_sky_e = _percentile(np.where(is_shadow | is_edge, math.nan, sky_e), 100.0 - BEST_PERCENTILE)
     sky_darkness = _keep_if_below(
         max(darkest_sky_e, dark_sky_e or 0.0, MIN_SKY_E) / np.maximum(sky_e, MIN_SKY_E), MIN_NORMAL_SKY
     )
@@ -261,7 +262,7 @@ def _compare_flux(
     light = _keep_if_below(star_flux_ratio, MIN_NORMAL_FLUX)
     is_too_dark = sky_e < MIN_NORMAL_SKY * (dark_sky_e or 0.0)
     if np.isfinite(star_flux_ratio).any():
-        best_sky_e = _percentile(sky_e[star_flux_ratio >= 0.98], 100.0 - BEST_PERCENTILE)
+        best_sky_e = _percentile(np.where(star_flux_ratio >= 0.98, sky_e, math.nan), 100.0 - BEST_PERCENTILE)
     else:
         best_sky_e = _percentile(sky_e, 90.0) if is_too_dark.any() else math.nan
     if not best_sky_e > MIN_SKY_E:
@@ -312,4 +313,4 @@ def _keep_if_below(values: Array, normal: float) -> Array:
 
 
 def _percentile(values: Array, percent: float) -> float:
-    return quantiles.percentiles(values, percent)[0]
+    return quantiles.percentiles(values, percent)[0] if has_quorum(np.isfinite(values)) else math.nan

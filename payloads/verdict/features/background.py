@@ -52,6 +52,7 @@ def measure_background(
     return Background(
         level_e=level,
         noise_e=as_finite_float(metrics.get("sky_noise_e_median")),
+        crowding=_measure_crowding(rows),
         dark_level_e=dark_sky_e_s * setup.exposure_time_s if dark_sky_e_s and setup.exposure_time_s else None,
         moon_ratio=moon_ratio,
         moon_altitude_deg=moon_altitude,
@@ -59,6 +60,11 @@ def measure_background(
         gradient=_fit_gradient(rows, camera),
         structure=_measure_structure(rows),
     )
+
+
+def _measure_crowding(rows: Sequence[DetectorLike]) -> float | None:
+    crowding = finite_median(np.nan_to_num(read_column(rows, "sky_crowding"), nan=1.0))
+    return round(crowding, 2) if crowding and crowding > 1.0 else None
 
 
 def _fit_gradient(rows: Sequence[DetectorLike], camera: Camera) -> Estimate | None:

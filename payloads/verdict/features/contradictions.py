@@ -11,7 +11,7 @@ from rapid.definitions.exposure.models import ImageType
 
 def check_setup(setup: ExposureSetup, psf: Psf | None, rows: Sequence[DetectorLike]) -> ExposureSetup:
     """Return the setup without the claims that its stars disprove, and with a sentence on each contradiction."""
-    if psf is None or not psf.is_certain:
+    if psf is None or psf.may_be_hits or not psf.is_certain:
         return setup
     changes: dict[str, Any] = {}
     conflicts: dict[str, str] = {}

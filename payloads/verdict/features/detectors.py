@@ -86,9 +86,6 @@ def measure_electronics(
         dead=dead,
         noisy=noisy,
         unstable=unstable,
-        has_swapped_parts=any(
-            row.metrics.get(f"seam_{axis}_px") is not None for row in rows for axis in ("row", "column")
-        ),
         silent_fraction=float(np.mean(read_noises_e < DEAD_NOISE_FRACTION * usual_noise_e))
         if len(read_noises_e)
         else 0.0,

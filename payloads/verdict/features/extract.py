@@ -2,11 +2,13 @@
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from itertools import tee
 from typing import Any
 
 import numpy as np
 
+from payloads.gaussian import MAX_HIT_FWHM_PX
 from payloads.measured import as_finite_float
 from payloads.quality.bands import find_band, find_wavelength_nm, standardise_fwhm
 from payloads.verdict.dark_sky import find_dark_sky_e_s
@@ -30,8 +32,10 @@ from payloads.verdict.features.models import (
     ExposureSetup,
     Features,
     Photometry,
+    Psf,
     Region,
     RegionKind,
+    Sources,
 )
 from payloads.verdict.features.photometry import (
     FluxMeasurement,
@@ -46,11 +50,13 @@ from payloads.verdict.features.psf import (
     measure_psf,
     measure_sources,
 )
+from payloads.verdict.features.quorum import find_consensus
 from payloads.verdict.features.regions import find_regions
 from payloads.verdict.features.telescope_state import read_telescope_state
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.requirements import Requirements
+from payloads.verdict.star_shapes import MIN_RING_OR_TRAIL_FRACTION
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
@@ -146,7 +152,7 @@ def extract_features(
         Whether a final verdict will follow. The optical model is then not fitted, because the fit takes time, and because
         two verdicts on one exposure must not both advise a move of the camera hexapod.
     """
-    metrics = {**(auxiliary or {}), **summary.metrics}
+    metrics: Mapping[str, Any] = {**(auxiliary or {}), **summary.metrics}
     header, setup = StoredMetadata(summary.info), read_setup(summary, camera, rows)
     camera = camera_in_mode(camera, setup.readout_mode)
     exposure_id = getattr(summary, "exposure", 0)
@@ -156,15 +162,19 @@ def extract_features(
         return Features(
             exposure_id=exposure_id, day_obs=day_obs, setup=setup, electronics=electronics, is_spectrum=True
         )
-    psf, sources = measure_psf(metrics, rows, setup), measure_sources(rows, setup, camera)
-    setup = check_setup(setup, psf, rows)
+
+    agreed, metrics, outliers = find_consensus(rows, metrics, n_pending=electronics.n_pending)
+    if any(row.metrics.get(f"seam_{axis}_px") is not None for row in agreed for axis in ("row", "column")):
+        electronics = electronics.model_copy(update={"has_swapped_parts": True})
+    psf, sources = measure_psf(metrics, agreed, setup), measure_sources(agreed, setup, camera)
+    setup = check_setup(setup, psf, agreed)
     if psf is not None and not (is_provisional or electronics.n_pending or setup.is_defocused):
-        psf = psf.model_copy(update={"budget": measure_budget(psf, metrics, rows, setup, camera)})
+        psf = psf.model_copy(update={"budget": measure_budget(psf, metrics, agreed, setup, camera)})
 
     if not rows:
         flux = _read_median_transparency(metrics)
-    elif uses_catalogue(rows):
-        flux = measure_against_catalogue(rows)
+    elif uses_catalogue(agreed):
+        flux = replace(measure_against_catalogue(agreed), rows=rows)
     elif setup.is_defocused:
         flux = FluxMeasurement(rows, reason="the stars are out of focus on purpose")
     else:
@@ -175,10 +185,16 @@ def extract_features(
             rows, summary.info, references, exposure_id=exposure_id, setup=setup, psf=psf, camera=camera
         )
     if sources is not None:
-        sources = sources.model_copy(update={"n_known": flux.n_known, "is_recognised": flux.is_recognised})
+        names = tuple(camera.by_id[detector].name for detector in outliers)
+        sources = sources.model_copy(
+            update={"n_known": flux.n_known, "is_recognised": flux.is_recognised, "outliers": names}
+        )
+    if psf and sources and _are_hits(psf, sources):
+        psf, flux = None, FluxMeasurement(rows, reason="there are too few stars")
+        sources = sources.model_copy(update={"n_stars": 0, "n_star_like": 0, "is_recognised": None})
 
     dark_sky_e_s = find_dark_sky_e_s(requirements.dark_sky_e_s.get(camera.name, {}), setup.configuration, setup.band)
-    background = measure_background(metrics, rows, setup, camera, dark_sky_e_s=dark_sky_e_s)
+    background = measure_background(metrics, agreed, setup, camera, dark_sky_e_s=dark_sky_e_s)
     dark_level_e = background.dark_level_e if background else None
     regions, best_region_mag = _measure_regions(flux.rows, camera, setup, electronics, dark_level_e=dark_level_e)
     photometry = flux.photometry
@@ -201,6 +217,12 @@ def extract_features(
         regions=regions,
         telescope=read_telescope_state(summary.info, metrics),
     )
+
+
+def _are_hits(psf: Psf, sources: Sources) -> bool:
+    """Return whether sharp sources that may be hits are not the field's stars, which are known or are trails."""
+    has_other_stars = sources.n_known > 0 or sources.trail_fraction >= MIN_RING_OR_TRAIL_FRACTION
+    return psf.may_be_hits and psf.fwhm_px < MAX_HIT_FWHM_PX and has_other_stars and not sources.is_recognised
 
 
 def _read_median_transparency(metrics: Mapping[str, Any]) -> FluxMeasurement:

@@ -7,6 +7,7 @@ measurements only. It never depends on a limit or on the verdict of another expo
 import math
 from datetime import datetime
 from enum import StrEnum
+from operator import not_
 from typing import NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field
@@ -25,6 +26,9 @@ DEFOCUSED_TYPES = frozenset({"focus", "cwfs"})
 
 MIN_SKY_TO_NOISE = 3.0
 """Minimum background in units of a pixel's noise. Without an overscan, the bias level can drift by that much."""
+
+MAX_STARLIGHT_TO_SCATTER = 2.5
+"""Maximum level of unresolved stars, relative to the scatter that they add. It grows with the width of the stars."""
 
 SIMILAR_TIME_RATIO = 2.0
 """Maximum ratio of two exposure times that count as similar."""
@@ -101,6 +105,9 @@ class Psf(StoredRecord):
     fwhm_arcsec: Estimate
     fwhm_px: float
     is_certain: bool = Field(default=True, description="False for one or two stars, which may be galaxies or blends.")
+    may_be_hits: bool = Field(
+        default=False, exclude_if=not_, description="Whether the pixels alone cannot tell the stars from cosmic rays."
+    )
     ellipticity: Estimate | None = None
     kurtosis: Estimate | None = Field(default=None, description="2 for a Gaussian, less for a flat top.")
     half_flux_radius_arcsec: float | None = None
@@ -142,6 +149,9 @@ class Sources(StoredRecord):
     )
     displaced_distance_arcsec: float | None = None
     arcs: Arcs | None = None
+    outliers: tuple[str, ...] = Field(
+        default=(), exclude_if=not_, description="The CCDs that alone show rings, trails, tails or double images."
+    )
     is_blank: bool = Field(default=False, description="Whether a long exposure shows no source and no target at all.")
     is_recognised: bool | None = Field(
         default=None, description="Whether the stars match the known ones; None if that could not be tested."
@@ -187,6 +197,9 @@ class Background(StoredRecord):
 
     level_e: float = Field(description="Median level per pixel. Without a bias it includes the bias level.")
     noise_e: float | None = None
+    crowding: float | None = Field(
+        default=None, exclude_if=not_, description="The variance relative to that from pixel to pixel, if it is larger."
+    )
     dark_level_e: float | None = Field(default=None, description="Level of a dark sky in this exposure time, if known.")
     moon_ratio: float | None = Field(default=None, description="Predicted level with the moon, relative to a dark sky.")
     moon_altitude_deg: float | None = None
@@ -198,6 +211,15 @@ class Background(StoredRecord):
     def shows_sky(self) -> bool:
         """Whether the level is high enough that its relative changes are those of the sky, and not of the bias."""
         return self.level_e > MIN_SKY_TO_NOISE * max(self.noise_e or 0.0, 1.0)
+
+    @property
+    def level_without_stars_e(self) -> float:
+        """The level without that part of its excess over the predicted sky which unresolved stars can give."""
+        if not (self.crowding and self.noise_e and self.dark_level_e):
+            return self.level_e
+        starlight_e = MAX_STARLIGHT_TO_SCATTER * self.noise_e * math.sqrt(1.0 - 1.0 / self.crowding)
+        predicted_e = self.dark_level_e * (self.moon_ratio or 1.0)
+        return min(self.level_e, max(self.level_e - starlight_e, predicted_e))
 
     @property
     def includes_offset(self) -> bool:
@@ -450,8 +472,15 @@ class Features(StoredRecord):
 
     @property
     def has_doubtful_psf(self) -> bool:
-        """Whether the PSF is that of one or two sources which neither a catalogue nor an earlier exposure confirms."""
-        return self.psf is not None and not self.psf.is_certain and not (self.sources and self.sources.is_recognised)
+        """Whether the PSF is that of one or two sources, or of possible hits, which are not known stars."""
+        if self.psf is None or (self.sources and self.sources.is_recognised):
+            return False
+        return self.psf.may_be_hits or not self.psf.is_certain
+
+    @property
+    def may_show_only_hits(self) -> bool:
+        """Whether the stars may be cosmic rays, and neither a catalogue nor an earlier exposure confirms them."""
+        return self.psf is not None and self.psf.may_be_hits and self.has_doubtful_psf
 
     @property
     def star_loss(self) -> float:

@@ -140,7 +140,9 @@ def measure_against_references(
     for comparison in same_field_comparisons:
         if (dimming := comparison.estimate_dimming_by_rank()) is not None:
             return FluxMeasurement(rows, _tie_to_reference(dimming, comparison.reference, setup, psf), "", n_known)
-    is_wrong_field = setup.ra_deg is not None and any(item.is_conclusive for item in same_field_comparisons)
+    is_wrong_field = setup.ra_deg is not None and any(
+        item.is_conclusive and not item.reference.features.may_show_only_hits for item in same_field_comparisons
+    )
     has_stars = any(row.areas.get("star_x") for row in rows)
     return FluxMeasurement(
         rows,

@@ -43,6 +43,13 @@ def _compute_error_factor(n_stars: float) -> float:
     return few_stars_factor * 1.25 / math.sqrt(min(n_stars, 400.0))
 
 
+def _may_be_hits(rows: Sequence[DetectorLike]) -> bool:
+    """Return whether no CCD is certain of its stars, and the catalogue confirms none."""
+    with_stars = [row.metrics for row in rows if row.metrics.get("n_psf_stars")]
+    doubts = [metrics.get("stars_may_be_hits") and not metrics.get("n_astrometry_stars") for metrics in with_stars]
+    return bool(doubts) and all(doubts)
+
+
 def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: ExposureSetup) -> Psf | None:
     """Return the median PSF, without its blur budget; None if no star was measured."""
     fwhm = as_finite_float(metrics.get("psf_fwhm_arcsec_median"))
@@ -75,6 +82,7 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
         fwhm_arcsec=estimate("psf_fwhm_arcsec", STAR_SCATTER["fwhm"] * fwhm, "psf_fwhm_scatter_arcsec"),
         fwhm_px=round(fwhm_px, 3),
         is_certain=n_stars >= MIN_RELIABLE_STARS,
+        may_be_hits=_may_be_hits(rows),
         ellipticity=estimate("psf_e", STAR_SCATTER["ellipticity"], "psf_e1_scatter"),
         kurtosis=kurtosis if fwhm_px >= MIN_KURTOSIS_PX else None,
         half_flux_radius_arcsec=as_finite_float(metrics.get("psf_hfr_arcsec_median")),
@@ -101,7 +109,7 @@ def measure_sources(rows: Sequence[DetectorLike], setup: ExposureSetup, camera: 
     return Sources(
         n_sources=total("n_sources"),
         n_stars=total("n_psf_stars"),
-        n_star_like=total("n_stars"),
+        n_star_like=total("n_star_like") or total("n_stars"),  # Other pipelines and older results have only the latter.
         ring_fraction=median("ring_fraction") or 0.0,
         ring_diameter_arcsec=None if ring_px is None else ring_px * setup.pixel_arcsec,
         trail_fraction=median("trail_fraction") or 0.0,

@@ -61,6 +61,13 @@ class CountSignals:
         self.has_lost_light = night.has_lost_light
         self.are_too_sharp = bool(night.table.is_too_sharp[night.index])
 
+    @property
+    def are_unconfirmed(self) -> bool:
+        """Whether its stars may be cosmic rays, and recur in no other exposure. With hindsight, a later one counts too."""
+        night = self._night
+        is_repeated = night.peers.same_system & (night.table.is_recognised == 1)
+        return night.features.may_show_only_hits and not is_repeated.any()
+
     @cached_property
     def n_usual(self) -> float:
         """The number of stars in this night's better exposures of the field that were no deeper; 0 without any."""

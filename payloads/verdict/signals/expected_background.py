@@ -26,6 +26,8 @@ HOURLY_SKY_GROWTH, HOURLY_GROWTH_WITHOUT_MOON = 1.15, 3.0
 """Factor by which airglow and light pollution may grow in an hour, and the factor if the moon's position is unknown."""
 OTHER_FIELD_RATIO = 3.0
 """Factor by which another field may raise the background and its variance, through faint nebulae or a town's light."""
+MIN_WIDENING = 1.05
+"""Growth of the stars from which a field can become crowded."""
 MIN_NOISE_E = 3.0
 """Minimum true noise of a pixel [electron]. It limits how much variance a rise of the level adds, whatever the gain is."""
 
@@ -76,6 +78,14 @@ def _allow_sky_growth(night: Night) -> Array:
     return np.asarray(from_moon * (from_airmass * from_time))
 
 
+def _allow_crowding(night: Night) -> Array:
+    """Return the factor by which faint stars add more to the variance than in each row, through the field or the seeing."""
+    table = night.table
+    may_have_grown = ~night.peers.same_field | (night.own(table.star_size) > MIN_WIDENING * table.star_size)
+    crowding = np.where(may_have_grown, np.fmax(table.crowding, 1.0), table.crowding)
+    return find_growth(night.own(table.crowding), crowding)
+
+
 def predict_from_rows(night: Night) -> Prediction[Array]:
     """Return the background that each row of this field predicts."""
     table = night.table
@@ -85,7 +95,7 @@ def predict_from_rows(night: Night) -> Prediction[Array]:
 
     # Warm pixels add a variance that grows with the square of the time. Faint stars add more if they are sharper.
     sharper = find_growth(table.fwhm, night.own(table.fwhm))
-    noisier = (longer * sharper) ** 2
+    noisier = (longer * sharper) ** 2 * _allow_crowding(night)
     variance_at_level = noisier * predict_variance_at_level(night)
     variance = np.minimum(noisier * brighter * table.noise_e**2, variance_at_level)
     return Prediction(level_e, variance, variance_at_level)

@@ -16,6 +16,8 @@ from payloads.verdict.signals.usual import UsualValues
 
 MAX_TARGET_LOSS, MAX_TARGET_DETECTORS = 0.2, 4
 """In a new field, extra light may be an extended target up to this loss of effective exposure time or this many CCDs."""
+MIN_STAR_CLOUD_CROWDING = 5.0
+"""Crowding from which the richer parts of a field can have a visibly brighter background."""
 SIDEREAL_DEG_PER_S = 360.0 / 86_164.1
 """Rate at which the right ascension of a telescope at rest grows."""
 
@@ -75,7 +77,8 @@ class FieldSignals:
 
         # In a new field, extra light may be the target itself, unless it is too large and the dark sky is known.
         is_large = glow.loss.value > MAX_TARGET_LOSS and len(glow.detectors) > MAX_TARGET_DETECTORS
-        return is_large and self._sky.is_dark_sky_known
+        has_star_clouds = self._night.own(self._night.table.crowding) > MIN_STAR_CLOUD_CROWDING
+        return is_large and self._sky.is_dark_sky_known and not has_star_clouds
 
     @property
     def unlit_regions(self) -> list[RegionKind]:

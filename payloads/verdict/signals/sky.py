@@ -115,7 +115,8 @@ class SkySignals:
     @cached_property
     def over_dark_sky(self) -> float:
         """The level relative to a dark sky. After several nights, the darker of them replace the configured level."""
-        over_configured = self.level_e / self._night.own(self._night.table.dark_level_e)
+        table = self._night.table
+        over_configured = self._night.own(table.level_without_stars_e / table.dark_level_e)
         return over_configured / math.exp(find_usual_sky_excess(self._night.nights_in_setup))
 
     @property

@@ -48,22 +48,29 @@ HITS = {
 }
 
 
-def scatter(rng, stamps):
-    light = np.zeros((SIDE_PX, SIDE_PX))
+def scatter(rng, stamps, side_px=SIDE_PX):
+    light = np.zeros((side_px, side_px))
     for stamp in stamps:
-        row, column = rng.integers(10, SIDE_PX - 35, 2)
+        row, column = rng.integers(10, side_px - 35, 2)
         light[row : row + 25, column : column + 25] += stamp
     return light
 
 
-def measure_stars(light, scale_arcsec):
-    """Return the number of PSF stars and their FWHM [px]."""
-    image = make_sky(light.shape, level=400.0, stars=light)
+def measure_light(light, scale_arcsec, level=400.0):
+    image = make_sky(light.shape, level=level, stars=light)
     mask = np.zeros(image.shape, np.int32)
     find_cosmic_rays(image, image + np.float32(36.0), mask, pixel_scale_arcsec=scale_arcsec)
-    stars = measure_quality(image, mask, pixel_scale_arcsec=scale_arcsec).stars
-    sigmas_px = stars.sigma_px[stars.is_psf]
-    return len(sigmas_px), 2.355 * float(np.median(sigmas_px)) if len(sigmas_px) else None
+    return measure_quality(image, mask, pixel_scale_arcsec=scale_arcsec)
+
+
+def read_fwhm(quality):
+    return 2.355 * float(np.median(quality.stars.sigma_px[quality.stars.is_psf])) if quality.has_psf else None
+
+
+def grade(quality):
+    """Return the grade of an exposure that is perfect if its sources are stars."""
+    metrics = {"n_psf_stars": int(quality.stars.is_psf.sum()), "stars_may_be_hits": quality.may_be_hits}
+    return judge_metrics(psf_fwhm_arcsec=0.9 if quality.has_psf else None, **metrics).judgement
 
 
 @pytest.mark.parametrize("kind", HITS)
@@ -71,28 +78,29 @@ def measure_stars(light, scale_arcsec):
 def test_a_frame_without_stars_is_never_good(kind, n_hits):
     rng = np.random.default_rng(n_hits)
     light = scatter(rng, [HITS[kind](rng) for _ in range(n_hits)])
-    for scale_arcsec in (0.4, 3.0):
-        n_stars, fwhm_px = measure_stars(light, scale_arcsec)
-        assert n_stars == 0
-        assert judge_metrics(n_psf_stars=n_stars, psf_fwhm_arcsec=fwhm_px).judgement is not Judgement.GOOD
+    assert not measure_light(light, 0.4).has_psf
+
+    coarse = measure_light(light, 3.0)
+    assert grade(coarse) is not Judgement.GOOD
+    assert not (kind == "hot" and coarse.has_psf), "hot pixels recur, so another exposure would confirm them"
 
 
 @pytest.mark.parametrize("seed", range(4))
-def test_crossing_tracks_are_no_single_star(seed):
+def test_crossing_tracks_are_no_certain_star(seed):
     rng = np.random.default_rng(seed)
     angles = np.pi * (rng.random() + np.arange(3) / 3)
     offsets = (COLUMNS + 1j * ROWS)[..., None] * np.exp(-1j * angles) - 1j * rng.uniform(-1, 1, 3)
     tracks = 500.0 * (np.abs(offsets) < 3.5) * np.exp(-0.5 * (offsets.imag / 0.6) ** 2)
-    assert measure_stars(scatter(rng, [tracks.sum(axis=2)]), 0.8)[0] == 0
-    assert measure_stars(scatter(rng, [tracks.sum() * draw_spot(rng, 3.5)]), 0.8)[0] == 1
+    assert grade(measure_light(scatter(rng, [tracks.sum(axis=2)]), 0.8)) is not Judgement.GOOD
+    assert measure_light(scatter(rng, [tracks.sum() * draw_spot(rng, 3.5)]), 0.8).has_psf
 
 
 @pytest.mark.parametrize("kind", HITS)
 def test_a_few_stars_are_found_among_many_hits(kind):
     rng = np.random.default_rng(1)
     stars = [30_000 * draw_spot(rng, 2.8) for _ in range(4)]
-    _, fwhm_px = measure_stars(scatter(rng, stars + [HITS[kind](rng) for _ in range(60)]), 1.0)
-    assert fwhm_px == pytest.approx(2.8, rel=0.1)
+    quality = measure_light(scatter(rng, stars + [HITS[kind](rng) for _ in range(60)]), 1.0)
+    assert read_fwhm(quality) == pytest.approx(2.8, rel=0.1)
 
 
 @pytest.mark.parametrize("fwhm_px", [1.2, 1.5, 1.9])
@@ -100,7 +108,19 @@ def test_a_few_stars_are_found_among_many_hits(kind):
 def test_undersampled_stars_are_stars(fwhm_px, fluxes):
     rng = np.random.default_rng(2)
     light = scatter(rng, [flux * draw_spot(rng, fwhm_px) for flux in fluxes])
-    assert measure_stars(light, 3.0)[1] == pytest.approx(fwhm_px, rel=0.2)
+    assert read_fwhm(measure_light(light, 3.0)) == pytest.approx(fwhm_px, rel=0.1)
+
+
+@pytest.mark.parametrize("fwhm_px", [1.2, 1.5, 1.8, 2.1])
+@pytest.mark.parametrize("n_stars", [4, 30])
+@pytest.mark.parametrize("n_galaxies", [0, 2])
+def test_faint_sharp_stars_are_kept_and_no_galaxy_stands_in_for_them(fwhm_px, n_stars, n_galaxies):
+    rng = np.random.default_rng(5)
+    stars = [flux * draw_spot(rng, fwhm_px) for flux in np.geomspace(6000, 2000, n_stars)]
+    galaxies = [200_000 * draw_spot(rng, 6.0, 4.0) for _ in range(n_galaxies)]
+    quality = measure_light(scatter(rng, stars + galaxies), 2.5)
+    assert read_fwhm(quality) == pytest.approx(fwhm_px, rel=0.12)
+    assert grade(quality) in {Judgement.GOOD, Judgement.USABLE}
 
 
 @pytest.mark.parametrize("angle_deg", [0, 1.5, 12, 88, 90])
