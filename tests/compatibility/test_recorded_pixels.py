@@ -11,8 +11,25 @@ import pytest
 
 from replay.recording.files import read_recording
 from replay.simulated.render import Renderer
+from replay.simulated.truth import detector_truth
 from tests.compatibility.archives import unpack
 from tests.compatibility.simulated_raws import PLANS, describe_raws
+
+TABLE_BIAS_ADU = 26_500
+
+
+@pytest.fixture(autouse=True)
+def former_saturation(monkeypatch):
+    """Use LSSTCam's definition of then, which took saturation levels in ADU with their bias for electrons."""
+
+    def find_truth(detector, seed):
+        amps = [
+            amp.model_copy(update={"saturation": round(amp.saturation + TABLE_BIAS_ADU) / amp.gain})
+            for amp in detector.amps
+        ]
+        return detector_truth(detector.model_copy(update={"amps": tuple(amps)}), seed)
+
+    monkeypatch.setattr("replay.simulated.render.detector_truth", find_truth)
 
 
 @pytest.mark.parametrize(
