@@ -32,9 +32,9 @@ auxtel_donut:
 clea_focus_drift:
   ELE_04.FTS: usable
 college_mars:
-  1_Mars_120.FIT.gz: usable
+  1_Mars_120.FIT.gz: bad
   2_Mars_120.FIT.gz: bad
-  3_Mars_120.FIT.gz: usable
+  3_Mars_120.FIT.gz: bad
   4_Mars_120.FIT.gz: bad
   5_Mars_120.FIT.gz: bad
   M42_30_1.FIT.gz: usable
