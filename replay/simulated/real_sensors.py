@@ -1,7 +1,8 @@
 """The imperfections of healthy CCDs, none of which should fail a calibration.
 
 The dim edges and the wandering bias follow SITCOMTN-148, with an assumed profile of the edges. The rate and the shapes of
-the particle hits imitate the library ``cosmic_rays_itl_2017`` of LSSTDESC/imSim. The hot columns are assumed.
+the particle hits imitate the library ``cosmic_rays_itl_2017`` of LSSTDESC/imSim, with several times as many heavy hits.
+The hot columns are assumed.
 """
 
 import numpy as np

@@ -353,7 +353,8 @@ class ExposureSetup(StoredRecord):
     @property
     def is_routine(self) -> bool:
         """Whether usual values may be learned from it."""
-        return self.purpose.is_routine and not self.is_defocused and "filter" not in self.header_conflicts
+        is_unusual = self.is_defocused or self.is_said_closed or "filter" in self.header_conflicts
+        return self.purpose.is_routine and not is_unusual
 
     @property
     def size_unit(self) -> str:

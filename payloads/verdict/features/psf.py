@@ -27,6 +27,8 @@ STAR_SCATTER = {"fwhm": 0.04, "ellipticity": 0.04, "kurtosis": 0.04, "asymmetry"
 """Minimum scatter of single stars. That of the FWHM is relative."""
 MIN_RELIABLE_STARS = 3
 """Number of stars below which they may be galaxies or blends."""
+MIN_STARS_AGAINST_HEADER = 10
+"""Number of stars on a CCD that disproves a closed dome. The heaviest particle hits are as round and as wide as stars."""
 MAX_FEW_STARS_FACTOR = 4.0
 """Factor on the errors of what rests on one or two stars."""
 TRAILED_AXIS_RATIO = 2.5
@@ -43,11 +45,16 @@ def _compute_error_factor(n_stars: float) -> float:
     return few_stars_factor * 1.25 / math.sqrt(min(n_stars, 400.0))
 
 
-def _may_be_hits(rows: Sequence[DetectorLike]) -> bool:
-    """Return whether no CCD is certain of its stars, and the catalogue confirms none."""
-    with_stars = [row.metrics for row in rows if row.metrics.get("n_psf_stars")]
-    doubts = [metrics.get("stars_may_be_hits") and not metrics.get("n_astrometry_stars") for metrics in with_stars]
-    return bool(doubts) and all(doubts)
+def _may_be_hits(rows: Sequence[DetectorLike], setup: ExposureSetup) -> bool:
+    """Return whether most CCDs are uncertain of their stars, and the catalogue confirms none."""
+    if any(row.metrics.get("n_astrometry_stars") for row in rows):
+        return False
+
+    n_stars = read_column(rows, "n_psf_stars")
+    is_doubtful = np.array([bool(row.metrics.get("stars_may_be_hits")) for row in rows], dtype=bool)
+    if setup.is_said_closed:
+        is_doubtful |= n_stars < MIN_STARS_AGAINST_HEADER
+    return bool(2 * np.count_nonzero(is_doubtful[n_stars > 0]) > np.count_nonzero(n_stars > 0))
 
 
 def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: ExposureSetup) -> Psf | None:
@@ -82,7 +89,7 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
         fwhm_arcsec=estimate("psf_fwhm_arcsec", STAR_SCATTER["fwhm"] * fwhm, "psf_fwhm_scatter_arcsec"),
         fwhm_px=round(fwhm_px, 3),
         is_certain=n_stars >= MIN_RELIABLE_STARS,
-        may_be_hits=_may_be_hits(rows),
+        may_be_hits=_may_be_hits(rows, setup),
         ellipticity=estimate("psf_e", STAR_SCATTER["ellipticity"], "psf_e1_scatter"),
         kurtosis=kurtosis if fwhm_px >= MIN_KURTOSIS_PX else None,
         half_flux_radius_arcsec=as_finite_float(metrics.get("psf_hfr_arcsec_median")),

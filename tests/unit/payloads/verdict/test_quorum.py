@@ -41,11 +41,11 @@ EXPOSURES = {
 }
 
 
-def judge_rows(rows):
+def judge_rows(rows, **info):
     states = dict.fromkeys(SCIENCE, DetectorStatus(state=DetectorState.QUEUED))
     fields = {
         "metrics": focal_plane_metrics({row.detector: row.metrics for row in rows}),
-        "info": {"band": "r", "physical_filter": "r_57", "airmass": 1.0, "exposure_time_s": 30.0},
+        "info": {"band": "r", "physical_filter": "r_57", "airmass": 1.0, "exposure_time_s": 30.0} | info,
         "control": {},
         "detectors": states | {row.detector: DetectorStatus(state=DetectorState.FINISHED) for row in rows},
     }
@@ -98,3 +98,12 @@ def test_ccds_without_stars_do_not_outvote_a_symptom(symptom):
     for row in rows[::5]:
         row.metrics |= symptom
     assert judge_rows(rows).causes[0].kind.value == ("tracking" if symptom is TRAILS else "focus")
+
+
+def test_a_heavy_hit_or_two_on_each_ccd_do_not_disprove_a_closed_dome():
+    def judge_closed(n_stars):
+        rows = [DetectorRow(detector, STARS | SKY | {"n_psf_stars": n_stars}, {}, {}) for detector in SCIENCE]
+        return judge_rows(rows, can_see_sky=False)
+
+    assert "a test in a closed dome" in judge_closed(2).reason
+    assert "the image shows stars" in judge_closed(150).text
