@@ -30,13 +30,13 @@ def find_gains_for_flat(amps: Sequence[Amp], flat: CalibPlane, measured: Gains) 
     A flat contains the errors of the gains that it was made with, so any other ratios of gains would leave steps between
     the amplifiers. Their common factor follows the measured gains, unless the flat also evens out the detectors.
     """
-    gains = _find_applied_gains(amps, flat)
+    gains = _find_applied_gains(amps, flat, measured)
     return gains if flat.is_from_observatory else gains * quantiles.median(measured / gains)
 
 
 def find_gain_change(amps: Sequence[Amp], calib: CalibPlane, gains: Gains) -> float:
     """Return the factor that converts the electrons of a bias or dark to those of an exposure with these gains."""
-    return quantiles.median(gains / _find_applied_gains(amps, calib))
+    return quantiles.median(gains / _find_applied_gains(amps, calib, gains))
 
 
 def list_applied_gains(build: Frame) -> dict[str, dict[str, float]]:
@@ -50,5 +50,8 @@ def list_applied_gains(build: Frame) -> dict[str, dict[str, float]]:
     }
 
 
-def _find_applied_gains(amps: Sequence[Amp], calib: CalibPlane) -> Gains:
-    return read_per_amp(calib, APPLIED_GAIN, [amp.name for amp in amps], [amp.gain for amp in amps])
+def _find_applied_gains(amps: Sequence[Amp], calib: CalibPlane, in_use: Gains) -> Gains:
+    """Builds and imports that record no gains had those of the definition. Any other calib is taken to fit those in use."""
+    has_known_origin = calib.is_from_observatory or bool(calib.inputs)
+    defaults = [amp.gain for amp in amps] if has_known_origin else in_use
+    return read_per_amp(calib, APPLIED_GAIN, [amp.name for amp in amps], defaults)
