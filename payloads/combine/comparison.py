@@ -84,10 +84,10 @@ class MasterComparer:
 
     def compare(self, rival: CalibPlane | None) -> Comparison:
         """Return the comparison with a rival, or only with no calib."""
-        own = f"In an exposure like its own, it leaves an error of {self._format(self._variance)} per pixel"
+        own = f"it leaves an error of {self._format(self._variance)} per pixel"
         without = f"{self._format(self._measure_error(self._subtract(None)))} without a {self._kind}"
         if rival is None:
-            return Comparison(f"{own}, against {without}.")
+            return Comparison(f"In an exposure like its own, {own}, against {without}.")
 
         difference = self._subtract(rival)
         rival_variance = self._measure_error(difference)
@@ -95,11 +95,14 @@ class MasterComparer:
         is_worse = self._noise**2 + self._variance > EQUAL_ERROR_RATIO**2 * (self._noise**2 + weighted_variance)
         if self._kind == "dark":
             is_worse |= self._stored_noise > MAX_DARK_NOISE_RATIO * _measure_stored_noise(rival)
-        return Comparison(
-            f"{own}, against {self._format(rival_variance)} with {rival.calib_id} and {without}.",
-            is_worse=is_worse,
-            change=self._describe_change(difference),
-        )
+
+        errors = f"{own}, against {self._format(rival_variance)} with {rival.calib_id} and {without}"
+        if change := self._describe_change(difference):
+            sentence = (
+                f"If the camera has changed, {errors}; if its series is spoiled, it adds that difference instead."
+            )
+            return Comparison(sentence, is_worse, change)
+        return Comparison(f"In an exposure like its own, {errors}.", is_worse)
 
     def _sample(self, calib: CalibPlane | None) -> SampledCalibs:
         calibs = CalibsWithReplacement(self._frame.calibs, self._kind, calib)

@@ -5,9 +5,11 @@ The modules `calib_*` define the other subcommands.
 
 import fnmatch
 import sys
+from collections import defaultdict
+from collections.abc import Iterator
 from dataclasses import asdict
 from datetime import datetime
-from itertools import groupby
+from itertools import groupby, islice
 from typing import Annotated, Any
 
 import typer
@@ -197,14 +199,33 @@ def _change_state(
     """Change the state of calibs, notify the displays, and print the calibs."""
     from rapid.board.requests.calibs import act_on_calibs
 
-    calib_ids, previous_states, action = _expand_ids(stores, ids), _read_calib_states(stores), ACTION_BY_STATE[state]
+    calib_ids, action = _expand_ids(stores, ids), ACTION_BY_STATE[state]
+    before = {record.calib_id: record for record in stores.results.calibs(stores.camera.name, state=None)}
     act_on_calibs(
         stores.results, stores.camera, calib_ids, action, author=by or whoami(), reason=reason, override=override
     )
     stores.notify("calib_certified", what=action, calibs=calib_ids)
     _print_calibs([stores.results.calib(stores.camera.name, calib_id) for calib_id in calib_ids], as_json=as_json)
-    for calib_id in [name for name in calib_ids if previous_states.get(name) == state.value][:MAX_LINES_SHOWN]:
-        print_note(f"{calib_id} was already {state.value}")
+    changed = [before.pop(calib_id) for calib_id in calib_ids if calib_id in before]
+    for note in islice(_describe_surprises(changed, state, list(before.values())), MAX_LINES_SHOWN):
+        print_note(one_line(note))
+
+
+def _describe_surprises(changed: list[CalibRecord], state: CalibState, others: list[CalibRecord]) -> Iterator[str]:
+    """Yield what somebody who has changed the state of calibs may not know. The records are those before the change."""
+    certified = defaultdict(list)
+    for other in others:
+        if other.state is CalibState.CERTIFIED and other.inputs:
+            certified[other.kind, other.detector, tuple(other.inputs)].append(other.calib_id)
+
+    for record in changed:
+        if record.status == state.value:
+            yield f"{record.calib_id} was already {state.value}"
+        elif state is CalibState.CERTIFIED and record.admission and record.state_reason:
+            yield f"{record.calib_id} was {record.status} until now: {record.state_reason}"
+        elif state is CalibState.REJECTED:
+            for calib_id in certified.pop((record.kind, record.detector, tuple(record.inputs)), []):
+                yield f"{calib_id} is from the same exposures, and is still certified; reject it too if they are bad"
 
 
 def list_(
@@ -262,6 +283,10 @@ def _parse_time(text: str | None, option: str) -> datetime | None:
         raise ConfigurationError(option, f"{text!r} is not a time such as 2026-11-21T03:00:00") from error
 
 
+def _describe_disuse(record: CalibRecord) -> str:
+    return "" if record.state is CalibState.CERTIFIED else one_line(record.state_reason)
+
+
 def _print_calibs(records: list[CalibRecord], *, as_json: bool) -> None:
     if as_json:
         print_json([record.model_dump(mode="json", exclude={"verification", "provenance"}) for record in records])
@@ -276,7 +301,7 @@ def _print_calibs(records: list[CalibRecord], *, as_json: bool) -> None:
             f"{record.valid_from:%Y-%m-%dT%H:%M:%S}",
             record.certified_by,
             record.calib_id,
-            ", ".join(record.failures[:4]),
+            ", ".join(record.failures[:4]) or _describe_disuse(record),
         )
         for record in records
     ]

@@ -52,6 +52,7 @@ class MasterAdmission:
             return Admission(standing=Standing.ADMITTED, comparison=self._comparer.compare(None).sentence)
 
         if self._is_new_version_of(rival, comparison):
+            comparison = self._comparer.compare(None)  # The rival shares its noise, and would seem to have no error.
             is_provisional = rival.standing is Standing.PROVISIONAL
             return _make_admission(Standing.PROVISIONAL if is_provisional else Standing.ADMITTED, rival, comparison)
 

@@ -32,5 +32,5 @@ def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kind
         if verdict.judgement is Judgement.CANNOT_TELL:
             return f"It is not known whether the camera is ready, because the last {name} is not fully verified."
     if kinds := " and ".join(sorted(set(unconfirmed_kinds))):
-        return f"The camera is ready with its earlier calibs, while the new {kinds} must still be confirmed."
+        return f"The camera is ready with its earlier calibs, while the new {kinds} must still be confirmed by the sky."
     return f"The camera is ready: its last calibrations ({', '.join(newest)}) show no fault."

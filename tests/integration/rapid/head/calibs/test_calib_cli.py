@@ -106,3 +106,21 @@ def test_certify_refuses_without_an_override_and_records_one(lab, rapid, monkeyp
         rapid("list", "--as-of", lab.results.calib_events("LabCam", bad)[1].at.isoformat(), "--json")
     )
     assert bad in {one["calib_id"] for one in certified}
+
+
+def test_a_person_is_told_what_a_decision_overrules_and_leaves_in_use(make, monkeypatch):
+    lab = make(seed=32)
+    monkeypatch.setenv("RAPID_CAMERA_PATH", str(lab.folder))
+    monkeypatch.setenv("RAPID_REDIS_URL", UNREACHABLE_REDIS_URL)
+    flats = [lab.take("flat", time_s=2.0, level_e=20_000.0) for _ in range(3)]
+    first = lab.build_calib("flat", flats)
+    lab.build("bias", [lab.take("bias") for _ in range(4)])
+    second = lab.build_calib("flat", flats, "again")
+    assert first.calib_id not in second.admission.comparison
+
+    def run(*words):
+        return CliRunner().invoke(app, ["calib", *words, "--camera", "LabCam", "--data", str(lab.folder)]).output
+
+    assert f"{first.calib_id} is from the same exposures" in run("reject", second.calib_id, "--reason", "dew")
+    assert "dew" in run("list")
+    assert "was rejected until now: dew" in run("certify", second.calib_id, "--reason", "dry")
