@@ -189,7 +189,7 @@ def extract_features(
         sources = sources.model_copy(
             update={"n_known": flux.n_known, "is_recognised": flux.is_recognised, "outliers": names}
         )
-    if psf and sources and _are_hits(psf, sources):
+    if psf and sources and _are_hits(psf, sources, setup):
         psf, flux = None, FluxMeasurement(rows, reason="there are too few stars")
         sources = sources.model_copy(update={"n_stars": 0, "n_star_like": 0, "is_recognised": None})
 
@@ -219,10 +219,12 @@ def extract_features(
     )
 
 
-def _are_hits(psf: Psf, sources: Sources) -> bool:
-    """Return whether sharp sources that may be hits are not the field's stars, which are known or are trails."""
+def _are_hits(psf: Psf, sources: Sources, setup: ExposureSetup) -> bool:
+    """Return whether sources that may be hits are none of the stars, which are known, trailed or behind a closed dome."""
+    if not psf.may_be_hits or sources.is_recognised:
+        return False
     has_other_stars = sources.n_known > 0 or sources.trail_fraction >= MIN_RING_OR_TRAIL_FRACTION
-    return psf.may_be_hits and psf.fwhm_px < MAX_HIT_FWHM_PX and has_other_stars and not sources.is_recognised
+    return setup.is_said_closed or (has_other_stars and psf.fwhm_px < MAX_HIT_FWHM_PX)
 
 
 def _read_median_transparency(metrics: Mapping[str, Any]) -> FluxMeasurement:

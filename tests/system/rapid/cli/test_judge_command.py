@@ -384,7 +384,7 @@ def test_a_rejected_master_is_explained_in_one_note_without_a_log_line(tmp_path)
         write_raw(tmp_path / f"raws/bias{n}.fits", n, rng.normal(0.0, 20.0, SHAPE), IMAGETYP="Bias Frame", EXPTIME=0.0)
     note, _totals = run_judge(tmp_path / "raws", ".").stderr.decode().splitlines()
     assert note.startswith(
-        "rapid: The master bias from 3 exposures (up to bias2.fits) is not applied: The read noise is 4."
+        "rapid: The master bias from 3 exposures (up to bias2.fits) is not applied: Noisy amplifier. The read noise is 4."
     )
     assert "(test READ_NOISE, limit 2). Check `read_noise` and `gain`" in note
 
