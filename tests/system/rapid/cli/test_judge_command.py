@@ -386,7 +386,7 @@ def test_a_rejected_master_is_explained_in_one_note_without_a_log_line(tmp_path)
     assert note.startswith(
         "rapid: The master bias from 3 exposures (up to bias2.fits) is not applied: Noisy amplifier. The read noise is 4."
     )
-    assert "(test READ_NOISE, limit 2). Check `read_noise` and `gain`" in note
+    assert "(test READ_NOISE, limit 1.7). Check `read_noise` and `gain`" in note
 
 
 def test_a_frame_without_a_type_and_without_stars_is_no_reject(tmp_path):
