@@ -28,7 +28,7 @@ EXPOSURE_KEYS = frozenset(
 """Header keys that have one value for a whole exposure. Rules can route by them without the header of each CCD."""
 
 N_SAMPLES = 3
-"""Number of rafts that must agree before any header is shared. Single CCDs of real exposures have lacked the telescope's values."""
+"""Number of headers that must agree before any is shared. Single CCDs of real exposures have lacked the telescope's values."""
 
 SAMPLE_TIMEOUT_S = 0.5
 """Maximum time for which a raw waits for the samples [s], so that a slow object does not hold up its exposure."""
@@ -41,6 +41,10 @@ N_REMEMBERED_EXPOSURES = 40
 class _ExposureSample:
     """What is known about the science raws of one exposure in one folder."""
 
+    min_rafts: int
+    """Number of rafts that must agree."""
+    sampled: list[str] = field(default_factory=list)
+    """The raft of each raw that was read."""
     raws: dict[str, RawHeader] = field(default_factory=dict)
     """The first header that was read of each raft."""
     min_size_bytes: float = float("inf")
@@ -54,14 +58,15 @@ class _ExposureSample:
 
     def speaks_for(self, raft: str) -> bool:
         """Return whether the headers that were read speak for the other raws of a raft."""
-        return self._is_enough(self.raws, raft)
+        return self._is_enough(self.sampled, raft)
 
     def is_awaiting_reads(self, raft: str) -> bool:
         """Return whether the reads that are under way can spare a raft another one."""
-        return not self.speaks_for(raft) and self._is_enough({*self.raws, *self.reading}, raft)
+        return not self.speaks_for(raft) and self._is_enough(self.sampled + self.reading, raft)
 
     def _is_enough(self, sampled_rafts: Collection[str], raft: str) -> bool:
-        return not self.is_disputed and raft in sampled_rafts and len(sampled_rafts) >= N_SAMPLES
+        has_quorum = len(sampled_rafts) >= N_SAMPLES and len(set(sampled_rafts)) >= self.min_rafts
+        return has_quorum and raft in sampled_rafts and not self.is_disputed
 
     def looks_complete(self, size_bytes: int) -> bool:
         """Return whether a raw has a whole number of FITS blocks, and is not much smaller than the complete ones."""
@@ -70,6 +75,7 @@ class _ExposureSample:
     def add(self, raw: RawHeader, raft: str, size_bytes: int) -> None:
         """Add a raw that was read, and compare it with the first one."""
         self.min_size_bytes = min(self.min_size_bytes, size_bytes)
+        self.sampled.append(raft)
         self.raws.setdefault(raft, raw)
         first = next(iter(self.raws.values()))
 
@@ -83,6 +89,7 @@ class SharedHeaders:
 
     def __init__(self, camera: Camera) -> None:
         self._camera = camera
+        self._min_rafts = min(len({camera.by_id[detector].raft for detector in camera.science_ids}), N_SAMPLES)
         self._samples: LruCache[str, _ExposureSample] = LruCache(N_REMEMBERED_EXPOSURES)
         self._changed = threading.Condition()
 
@@ -98,7 +105,7 @@ class SharedHeaders:
             return read()
 
         with self._changed:
-            sample = self._samples.get(prefix) or _ExposureSample()
+            sample = self._samples.get(prefix) or _ExposureSample(self._min_rafts)
             self._samples[prefix] = sample
             if sample.etags.setdefault(detector.id, version.mtime_or_etag) != version.mtime_or_etag:
                 sample.is_disputed = True  # The exposure may have been taken again under the same name.
