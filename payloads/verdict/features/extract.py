@@ -45,6 +45,7 @@ from payloads.verdict.features.photometry import (
     uses_catalogue,
 )
 from payloads.verdict.features.psf import (
+    find_smeared_detectors,
     find_trailed_or_doubled_detectors,
     measure_budget,
     measure_psf,
@@ -169,7 +170,9 @@ def extract_features(
     psf, sources = measure_psf(metrics, agreed, setup), measure_sources(agreed, setup, camera)
     setup = check_setup(setup, psf, agreed)
     if psf is not None and not (is_provisional or electronics.n_pending or setup.is_defocused):
-        psf = psf.model_copy(update={"budget": measure_budget(psf, metrics, agreed, setup, camera)})
+        is_trailed = find_smeared_detectors(rows)  # Leaving a CCD out of the fit needs no quorum.
+        budget = measure_budget(psf, metrics, agreed, setup, camera, has_trails_or_doubles=is_trailed)
+        psf = psf.model_copy(update={"budget": budget})
 
     if not rows:
         flux = _read_median_transparency(metrics)

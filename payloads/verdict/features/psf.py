@@ -9,9 +9,10 @@ from numpy.typing import NDArray
 
 from payloads.measured import as_finite_float
 from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, GuideStar
-from payloads.verdict.features.blur_budget import interpret_fit, split_elongation
+from payloads.verdict.features.blur_budget import TRAIL_ELLIPTICITY, interpret_fit, split_elongation
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
 from payloads.verdict.features.models import BlurBudget, Estimate, ExposureSetup, Psf, Sources
+from payloads.verdict.features.quorum import is_notable_part
 from payloads.verdict.features.rotation import measure_arcs
 from payloads.verdict.image_quality import separate_contributions
 from payloads.verdict.optics import has_optical_design
@@ -137,8 +138,21 @@ def find_trailed_or_doubled_detectors(rows: Sequence[DetectorLike]) -> NDArray[n
     return np.asarray((read_column(rows, "source_axis_ratio") > TRAILED_AXIS_RATIO) | (n_pairs > MAX_CHANCE_PAIRS))
 
 
+def find_smeared_detectors(rows: Sequence[DetectorLike]) -> NDArray[np.bool_]:
+    """Return for each detector whether it has trails or doubles, or measured stars that only it shows as long as trails."""
+    ellipticity = read_column(rows, "psf_e")
+    excess = ellipticity - (finite_median(ellipticity) or 0.0)
+    return np.asarray(find_trailed_or_doubled_detectors(rows) | (excess > TRAIL_ELLIPTICITY))
+
+
 def measure_budget(
-    psf: Psf, metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: ExposureSetup, camera: Camera
+    psf: Psf,
+    metrics: Mapping[str, Any],
+    rows: Sequence[DetectorLike],
+    setup: ExposureSetup,
+    camera: Camera,
+    *,
+    has_trails_or_doubles: NDArray[np.bool_],
 ) -> BlurBudget:
     """Return the contributions to the FWHM, from the shapes of the stars and from any telemetry."""
     auxiliary = AuxiliaryMeasurements(
@@ -149,7 +163,6 @@ def measure_budget(
         guide_star=_read_guide_star(metrics),
     )
     if rows and has_optical_design(camera.name) and psf.fwhm_px >= MIN_SAMPLED_PX:
-        has_trails_or_doubles = find_trailed_or_doubled_detectors(rows)
         contributions = separate_contributions(
             _read_shapes(rows, camera, has_trails_or_doubles),
             camera=camera.name,
@@ -162,7 +175,7 @@ def measure_budget(
             return interpret_fit(
                 contributions,
                 auxiliary,
-                has_trails=bool(has_trails_or_doubles.any()),
+                has_trails=is_notable_part(has_trails_or_doubles),
                 is_lopsided=psf.is_lopsided and is_steady,
             )
     return split_elongation(psf.fwhm_arcsec.value, psf.ellipticity, auxiliary)

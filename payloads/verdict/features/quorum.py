@@ -20,6 +20,9 @@ from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, MIN_RING_OR_TRA
 MAX_OUTLIERS, CCDS_PER_OUTLIER = 2, 9
 """Number of CCDs that never decide by themselves, and the number of results that each of them requires."""
 
+MIN_NOTABLE_FRACTION = 0.05
+"""Fraction of a small mosaic from which even one CCD matters. An exposure that loses more is not Good."""
+
 SYMPTOMS = {
     "ring_fraction": MIN_RING_OR_TRAIL_FRACTION,
     "trail_fraction": MIN_RING_OR_TRAIL_FRACTION,
@@ -52,6 +55,11 @@ def _count_outliers(n_ccds: int) -> int:
 def has_quorum(is_measured: NDArray[np.bool_]) -> bool:
     """Return whether enough CCDs have a value to outvote the outliers. The array has one row for each CCD."""
     return bool(np.count_nonzero(is_measured.any(axis=1)) > 2 * _count_outliers(len(is_measured)))
+
+
+def is_notable_part(is_affected: NDArray[np.bool_]) -> bool:
+    """Return whether some CCDs are more than outliers, by their number or by their share of the field."""
+    return bool(np.count_nonzero(is_affected) > min(MAX_OUTLIERS, MIN_NOTABLE_FRACTION * len(is_affected)))
 
 
 def _limit_to_supported(values: Array, n_outliers: int) -> Array:
