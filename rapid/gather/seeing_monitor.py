@@ -77,6 +77,8 @@ class SeeingMonitor:
 
     def read(self) -> None:
         """Read the newest values. If the monitor cannot be read, keep the previous ones."""
+        if not self._location:
+            return
         try:
             self._samples, self._last_error_type = sorted(parse_seeing_values(self._read_text())), None
         except (OSError, ValueError) as error:

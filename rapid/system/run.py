@@ -271,13 +271,10 @@ def _preload_summary_libraries() -> None:
 
 async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) -> None:
     """Run a gather."""
-    from rapid.gather.guiders import add_guider_metrics
     from rapid.gather.plot_queue import PlotQueue
     from rapid.gather.role import Gatherer
     from rapid.gather.seeing_monitor import SeeingMonitor
-    from rapid.gather.summary_maker import load_plugin_steps
-    from rapid.gather.sweep import add_donut_pair, add_focus_sweep
-    from rapid.gather.verification import VerificationStep
+    from rapid.gather.steps import list_summary_steps
     from rapid.gather.visit_pipeline import VisitPipelineStep
     from rapid.gather.warm_process import WarmProcess
     from rapid.gather.wavefront import FIT_MODULE, WavefrontStep, expects_wavefronts
@@ -297,6 +294,9 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
     visits = VisitPipelineStep(settings.products, memory_mb=settings.visit_memory_mb)
     monitor = SeeingMonitor(settings.seeing_monitor)
     monitor.start()
+    steps = list_summary_steps(
+        monitor=monitor, thresholds=check_thresholds(settings), wavefront=wavefront, visits=visits
+    )
     probes = make_results_probe(results), make_location_probe("products store", settings.products, writes=True)
     async with open_async_job_queue(settings, stop) as job_queue:
         await open_with_retries(job_queue.load_lua_functions, stop)
@@ -313,17 +313,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
             job_queue,
             results,
             products,
-            steps=(
-                monitor,
-                add_focus_sweep,
-                add_donut_pair,
-                add_guider_metrics,
-                VerificationStep(check_thresholds(settings)),
-                wavefront,
-                visits,
-                *load_plugin_steps(),
-                trends,
-            ),
+            steps=(*steps, trends),
             on_stop=wavefront.stop,
             on_summary=plot_queue.enqueue,
             lease_ms=settings.gather_lease_ms,

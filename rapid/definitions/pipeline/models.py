@@ -19,6 +19,7 @@ from pydantic import Discriminator, Field, Tag, model_validator
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.site_fields import CameraName, ImageTypeName
+from rapid.definitions.pipeline.kinds import KIND_BY_PAYLOAD, PipelineKind
 from rapid.documents import FrozenModel
 
 __all__ = ["Pipeline", "Rule", "Step"]
@@ -27,7 +28,7 @@ NAME = r"^[a-z][a-z0-9_]*$"
 """Regular expression for the name of a pipeline, payload or pool."""
 
 CALIB_BUILD_PREFIX = "build_"
-"""Prefix of the names of pipelines that build a calib."""
+"""Prefix that is reserved for the pipelines that build a calib. Requests and stored results name the calib by it."""
 
 AFTERBURNER_SUFFIX = "_after"
 """Suffix of the names of afterburners: ``quicklook_after`` adds to the results of ``quicklook``."""
@@ -55,6 +56,11 @@ class Pipeline(FrozenModel):
     version: str = Field(description="Version that is stored with its results.")
     description: str = Field(description="What it does, in one sentence.")
     steps: tuple[Step, ...] = Field(min_length=1, description="Payloads in the order in which they run.")
+    kind: PipelineKind | None = Field(
+        default=None,
+        exclude_if=lambda kind: kind is None,
+        description="What it measures, which selects its files and its verdicts. By default, its steps and rules show it.",
+    )
     pool: str = Field(default="science", pattern=NAME, description="Worker group that may take its jobs.")
     urgent: bool = Field(
         default=False,
@@ -159,8 +165,8 @@ class Pipeline(FrozenModel):
     @property
     def config_hash(self) -> str:
         """Return the sha256 of everything that affects the result."""
-        # `after_runs` only decides when the afterburner runs, so it does not affect a result.
-        text = json.dumps(self.model_dump(mode="json", exclude={"description", "after_runs"}), sort_keys=True)
+        # `after_runs` decides when the afterburner runs, and `kind` how results are judged. Neither changes a result.
+        text = json.dumps(self.model_dump(mode="json", exclude={"description", "after_runs", "kind"}), sort_keys=True)
         return hashlib.sha256(text.encode()).hexdigest()
 
 
@@ -328,6 +334,11 @@ def is_calib_build_pipeline(pipeline: str) -> bool:
     return pipeline.startswith(CALIB_BUILD_PREFIX)
 
 
+def name_built_calib(pipeline: str) -> str:
+    """Return the kind of calib that a pipeline builds, for which `is_calib_build_pipeline` holds."""
+    return pipeline.removeprefix(CALIB_BUILD_PREFIX)
+
+
 def is_wavefront_pipeline(pipeline: str) -> bool:
     """Return whether a pipeline estimates wavefronts for the active optics.
 
@@ -350,6 +361,23 @@ class PipelineRegistry(FrozenModel):
         base = base_pipeline_name(name)
         matching_pipeline = next((pipeline for pipeline in self.pipelines if pipeline.name == (base or name)), None)
         return matching_pipeline.after if matching_pipeline is not None and base is not None else matching_pipeline
+
+    @cached_property
+    def kinds(self) -> dict[str, PipelineKind]:
+        """The kind of each pipeline, by name."""
+        return {pipeline.name: pipeline.kind or self._infer_kind(pipeline) for pipeline in self.pipelines}
+
+    def _infer_kind(self, pipeline: Pipeline) -> PipelineKind:
+        if pipeline.builds or pipeline.verifies:
+            return PipelineKind.CALIBRATION
+
+        rules = [rule for rule in self.rules if rule.pipeline == pipeline.name]
+        if rules and all(rule.guider for rule in rules):
+            return PipelineKind.GUIDER
+
+        payloads = {step.payload for step in pipeline.steps}
+        kinds = (kind for payload, kind in KIND_BY_PAYLOAD.items() if payload in payloads)
+        return next(kinds, PipelineKind.STARS)
 
     @cached_property
     def beside(self) -> frozenset[str]:

@@ -19,13 +19,14 @@ from rapid.base.text.plurals import pluralize
 from rapid.board.dispatch.models import PROMPT, BatchKey, BatchSpec
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.pipeline.models import name_built_calib
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import RapidError
 from rapid.gather.decide import summarise
-from rapid.gather.guiders import add_guider_metrics
-from rapid.gather.summary_maker import SummaryMaker, SummaryStep, load_plugin_steps
-from rapid.gather.sweep import add_donut_pair, add_focus_sweep
-from rapid.gather.verification import VerificationStep
+from rapid.gather.seeing_monitor import SeeingMonitor
+from rapid.gather.steps import list_summary_steps
+from rapid.gather.summary_maker import SummaryMaker
+from rapid.gather.visit_pipeline import VisitPipelineStep
 from rapid.gather.wavefront import WavefrontStep
 from rapid.head.batch_plans import expected_detectors, plan_batches
 from rapid.head.calibs.build_inputs import find_blocking_reason
@@ -127,14 +128,16 @@ async def judge_exposures(
         logs_only_errors=True,
         sky_search="wait" if solves else "never",  # In the background, a verdict would depend on chance.
     )
-    steps: tuple[SummaryStep, ...] = (
-        add_focus_sweep,
-        add_donut_pair,
-        add_guider_metrics,
-        VerificationStep(child_settings.thresholds),
-        WavefrontStep(budget_s=settings.wavefront_budget_s, n_pairs=settings.wavefront_pairs),
-        *load_plugin_steps(),
+
+    monitor = SeeingMonitor(settings.seeing_monitor)
+    monitor.check()
+    monitor.read()
+    visits = VisitPipelineStep(child_settings.products_url, memory_mb=settings.visit_memory_mb)
+    wavefront = WavefrontStep(budget_s=settings.wavefront_budget_s, n_pairs=settings.wavefront_pairs)
+    steps = list_summary_steps(
+        monitor=monitor, thresholds=child_settings.thresholds, wavefront=wavefront, visits=visits
     )
+
     n_processes = min(n_workers, 1 + sum(len(exposure.raws) for exposure in exposures) // MIN_JOBS_PER_PROCESS)
     fork_payload_processes(n_processes)
     end_startup()
@@ -153,6 +156,7 @@ async def judge_exposures(
                 )
         finally:
             await pool.close()
+            await visits.close()
             hindsight.finish()
 
 
@@ -301,7 +305,7 @@ class _CameraProcessor:
         """Report why a calib will not be applied."""
         reasons = [outcome.message for outcome in outcomes.values() if isinstance(outcome, RapidError)]
         built = [outcome for outcome in outcomes.values() if isinstance(outcome, dict)]
-        calib = self._name_calib(batch.key.pipeline.removeprefix("build_"), batch.key.exposure_id, len(batch.inputs))
+        calib = self._name_calib(name_built_calib(batch.key.pipeline), batch.key.exposure_id, len(batch.inputs))
         if change := summary.metrics.get("calib_change"):
             self._callbacks.on_note(f"{calib} is applied only if the sky or another series confirms it. {change}")
 
