@@ -130,6 +130,10 @@ class BadRequestError(FieldError):
     code = "bad_request"
 
 
+class StillRunningError(BadRequestError):
+    """A campaign cannot be resumed, because it has not ended."""
+
+
 class RawError(RapidError):
     """A raw cannot be processed and must be quarantined."""
 

@@ -16,7 +16,7 @@ from rapid.head.requests.build_calib import VERIFY_SUFFIX
 from rapid.stores.calibs.affected.models import AffectedBatch, AffectedCalibsAndResults, AffectedError
 from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.calibs.chooser import CalibChooser
-from rapid.stores.calibs.replace import make_withdrawal_reason, replace_calib
+from rapid.stores.calibs.replace import replace_calib
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.results.models import CalibRecord, CalibState
 from rapid.stores.results.store import ResultsStore
@@ -109,9 +109,15 @@ def prepare_redo(results: ResultsStore, camera: Camera, selection: AffectedExpos
         affected = store.affected(camera.name, exposure=exposure, detectors=None if is_whole_exposure else detectors)
     for built_calib in affected.derived_calibs:
         if built_calib.state == CalibState.CERTIFIED.value:
-            reason = make_withdrawal_reason(built_calib.because_of[0])
+            bad_input = built_calib.because_of[0]
+            reason = f"built with {bad_input}, which is bad"
             results.set_calib_state(
-                camera.name, built_calib.calib_id, CalibState.WITHDRAWN, author=author, reason=reason
+                camera.name,
+                built_calib.calib_id,
+                CalibState.WITHDRAWN,
+                author=author,
+                reason=reason,
+                bad_input=bad_input,
             )
     plan = RedoPlan(affected, [])
     for batch in affected.batches:

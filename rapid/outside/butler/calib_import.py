@@ -13,7 +13,7 @@ from rapid.outside.butler.certified_calibs import KINDS, CertifiedCalib, list_ce
 from rapid.outside.butler.lazy_import import close_butler
 from rapid.outside.butler.repository import open_reader
 from rapid.stores.calibs.store import CalibStore
-from rapid.stores.results.models import IMPORT_NOTE, CalibRecord, CalibState
+from rapid.stores.results.models import CalibRecord, CalibState
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -29,10 +29,6 @@ LOOKAHEAD = timedelta(hours=6)
 _RecordsByNote = Mapping[str, Sequence[CalibRecord]]
 
 
-def _make_note(calib: CertifiedCalib) -> str:
-    return f"{IMPORT_NOTE}{calib.ref.run}, dataset {calib.ref.id}"
-
-
 def import_calib(
     butler: Any, calib: CertifiedCalib, store: CalibStore, results: ResultsStore, *, camera: Camera, author: str
 ) -> CalibRecord:
@@ -46,7 +42,8 @@ def import_calib(
         valid_from=calib.valid_from,
         valid_to=calib.valid_to,
         certified_by=author,
-        note=_make_note(calib),
+        note=f"imported from {calib.ref.run}, dataset {calib.ref.id}",
+        butler_dataset=str(calib.ref.id),
     )
     return _follow_end(results, record, calib, author=author)
 
@@ -75,7 +72,7 @@ class CalibFollower:
     ) -> None:
         self._repository, self._collection, self._camera = repository, collection, camera
         self._store, self._results = store, results
-        self._unusable_notes: set[str] = set()
+        self._unusable_datasets: set[str] = set()
         """The datasets that do not fit the camera. They are not downloaded again."""
 
     def update(self, now: datetime, *, may_continue: Callable[[], bool] = lambda: True) -> list[str]:
@@ -87,7 +84,7 @@ class CalibFollower:
         imported = [record for record in records if record.is_from_observatory and record.retired_at is None]
         known: dict[str, list[CalibRecord]] = {}
         for record in imported:
-            known.setdefault(record.note, []).append(record)
+            known.setdefault(record.butler_dataset or "", []).append(record)
 
         selections: dict[datetime, tuple[list[CertifiedCalib], list[CalibRecord]]] = {}
         butler = open_reader(self._repository)
@@ -103,7 +100,7 @@ class CalibFollower:
                     # A calib that another one hides until then must not displace that one earlier.
                     due = calib if moment == now else replace(calib, valid_from=moment)
                     if found is None and (found := self._import(butler, due)):
-                        known.setdefault(found.note, []).append(found)
+                        known.setdefault(str(calib.ref.id), []).append(found)
                         changed.append(found)
                     current += [found] if found else []
         finally:
@@ -116,7 +113,7 @@ class CalibFollower:
         """Extend or shorten the validities of imported calibs, and return the calibs that have changed."""
         changed = []
         for calib in certified:
-            for record in known.get(_make_note(calib), ()):
+            for record in known.get(str(calib.ref.id), ()):
                 if _starts_within(record, calib) and record.valid_to != calib.valid_to:
                     changed.append(_follow_end(self._results, record, calib, author=AUTHOR))  # noqa: PERF401 - it writes
         return changed
@@ -140,14 +137,14 @@ class CalibFollower:
         return changed
 
     def _import(self, butler: Any, calib: CertifiedCalib) -> CalibRecord | None:
-        if _make_note(calib) in self._unusable_notes:
+        if str(calib.ref.id) in self._unusable_datasets:
             return None
         try:
             return import_calib(butler, calib, self._store, self._results, camera=self._camera, author=AUTHOR)
         except (RapidError, OSError, ValueError) as error:
             log.warning("a calib was not imported", kind=calib.kind, detector=calib.detector.id, error=str(error))
             if isinstance(error, ConfigurationError):
-                self._unusable_notes.add(_make_note(calib))
+                self._unusable_datasets.add(str(calib.ref.id))
             return None
 
     def _set_state(self, records: Sequence[CalibRecord], state: CalibState, reason: str) -> None:
@@ -171,7 +168,7 @@ def _find_known(known: _RecordsByNote, calib: CertifiedCalib, *, at: datetime, i
 
     If that time is still to come, a withdrawn copy with an earlier start does not count, because it would serve too early.
     """
-    for record in known.get(_make_note(calib), ()):
+    for record in known.get(str(calib.ref.id), ()):
         is_too_early = not is_due and record.state_reason == NO_LONGER_CERTIFIED and record.valid_from < at
         if _starts_within(record, calib) and record.valid_from <= at and not is_too_early:
             return record

@@ -54,6 +54,8 @@ def replace_calib(
             "certified_by": author,
             "state_reason": reason,
             "note": f"{replacement.calib_id} in place of {bad_calib.calib_id}",
+            "replaces": bad_calib.calib_id,
+            "butler_dataset": None,
             "provenance": _provenance_of_copy(replacement),
         }
         return replacement.model_copy(update=changes)
@@ -105,17 +107,12 @@ def restore(
             continue
         set_state, is_back = partial(results.set_calib_state, camera, author=author), f"{calib_id} is back"
         for other in results.calibs(camera, kind=record.kind, detector=record.detector):
-            if other.note.endswith(f" in place of {calib_id}"):
+            if other.replaces == calib_id:
                 set_state(other.calib_id, CalibState.WITHDRAWN, reason=is_back)
         restored.append(set_state(calib_id, CalibState.CERTIFIED, reason=reason))
         restored += [
             set_state(other.calib_id, CalibState.CERTIFIED, reason=is_back)
             for other in results.calibs(camera, detector=record.detector, state=CalibState.WITHDRAWN)
-            if other.state_reason == make_withdrawal_reason(calib_id)
+            if other.bad_input == calib_id
         ]
     return restored
-
-
-def make_withdrawal_reason(bad_input: str) -> str:
-    """Return the reason for withdrawing a calib that was built with a bad calib or exposure."""
-    return f"built with {bad_input}, which is bad"

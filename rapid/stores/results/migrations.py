@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 import sqlalchemy as sa
 from sqlalchemy.schema import CreateColumn
 
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.definitions.pipeline.models import is_calib_build_pipeline, name_built_calib
 from rapid.stores.results import (
     alert_schema,
     changes_schema,
@@ -132,9 +132,9 @@ def _backfill_calib_uses(connection: sa.Connection) -> None:
                 record_result_uses(connection, row.id, result)
                 if is_calib_build_pipeline(result.pipeline):
                     input_exposures = tuple(sorted(result.provenance.inputs))
-                    provenance_by_build[
-                        result.detector, result.pipeline.removeprefix("build_"), input_exposures
-                    ].append(result.provenance)
+                    provenance_by_build[result.detector, name_built_calib(result.pipeline), input_exposures].append(
+                        result.provenance
+                    )
         last_id = rows[-1].id
     for text in connection.execute(sa.select(cast_to_text(calib_columns.document))).scalars().all():
         record = CalibRecord.model_validate_json(text)

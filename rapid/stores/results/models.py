@@ -10,7 +10,7 @@ from datetime import datetime
 from enum import StrEnum
 from typing import Any
 
-from pydantic import ConfigDict, Field
+from pydantic import ConfigDict, Field, model_validator
 from pydantic.json_schema import SkipJsonSchema
 
 from payloads.verdict.verdict import Judgement, Verdict
@@ -21,6 +21,7 @@ from rapid.definitions.exposure.models import is_on_sky, may_be_on_sky
 from rapid.definitions.exposure.purpose import Series, find_purpose, find_series
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.documents import Model, NoExtraFieldsModel
+from rapid.stores.results.calib_notes import read_facts_from_notes
 
 __all__ = [
     "AfterburnerProvenance",
@@ -322,9 +323,6 @@ class QuarantineRecord(Model):
 POLICY = "policy"
 """The author of the automatic decisions on calibs."""
 
-IMPORT_NOTE = "imported from "
-"""Start of the note of a calib that was imported from the observatory's Butler."""
-
 
 class CalibState(StrEnum):
     """Whether a calib may be chosen for an exposure."""
@@ -375,6 +373,14 @@ class CalibRecord(Model):
     taken_at: datetime | None = Field(default=None, description="Start of its newest exposure [TAI].")
     build_exposure: int | None = Field(default=None, description="The exposure that has the result of its build.")
     is_requested: bool = Field(default=False, description="Whether a request has chosen its exposures.")
+    butler_dataset: str | None = Field(default=None, description="Id of the dataset from which it was imported.")
+    replaces: str | None = Field(default=None, description="The bad calib in whose place this copy was registered.")
+    bad_input: str | None = Field(default=None, description="The bad calib or exposure for which it is withdrawn.")
+
+    @model_validator(mode="before")
+    @classmethod
+    def _read_earlier_form(cls, document: Any) -> Any:
+        return document | read_facts_from_notes(document) if isinstance(document, dict) else document
 
     @property
     def standing(self) -> Standing:
@@ -389,7 +395,7 @@ class CalibRecord(Model):
     @property
     def is_from_observatory(self) -> bool:
         """Whether it was imported from a Butler repository."""
-        return self.note.startswith(IMPORT_NOTE)
+        return self.butler_dataset is not None
 
     @property
     def is_trusted(self) -> bool:
@@ -412,7 +418,7 @@ class CalibRecord(Model):
 
     def with_decision(self, state: CalibState, reason: str, *, standing: Standing = Standing.DECIDED) -> "CalibRecord":
         """Return the calib in a state that replaces the outcome of its admission."""
-        changes: dict[str, Any] = {"state": state, "state_reason": reason}
+        changes: dict[str, Any] = {"state": state, "state_reason": reason, "bad_input": None}
         if self.admission is not None:
             changes["admission"] = self.admission.model_copy(update={"standing": standing})
         if self.standing is Standing.SPARE:

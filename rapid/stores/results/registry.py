@@ -14,8 +14,9 @@ from rapid.definitions.calib_admission import COMPARED_KINDS, Standing
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.stores.results import schema
+from rapid.stores.results.calib_notes import IMPORT_NOTE
 from rapid.stores.results.calib_uses import record_calib_origin
-from rapid.stores.results.models import IMPORT_NOTE, POLICY, CalibEvent, CalibRecord, CalibState
+from rapid.stores.results.models import POLICY, CalibEvent, CalibRecord, CalibState
 from rapid.stores.results.sql import (
     SqlStore,
     cast_to_text,
@@ -52,6 +53,13 @@ class CalibCandidates(NamedTuple):
         return (self.since is None or self.since <= moment) and (self.until is None or moment < self.until)
 
 
+IS_IMPORTED = sa.or_(
+    schema.calib.c.document["butler_dataset"].as_string().is_not(None),
+    schema.calib.c.document["note"].as_string().startswith(IMPORT_NOTE),
+)
+"""`CalibRecord.is_from_observatory` as a condition of a query."""
+
+
 def _order_by_preference(prefers_imported: sa.ColumnElement[bool]) -> tuple[sa.ColumnElement[Any], ...]:
     """Return the order in which valid calibs are chosen: imported ones first, and then the newest."""
     columns, events = schema.calib.c, schema.calib_event.c
@@ -59,8 +67,7 @@ def _order_by_preference(prefers_imported: sa.ColumnElement[bool]) -> tuple[sa.C
     is_built_here = (
         sa.exists().where(events.calib_id == columns.calib_id, events.author == POLICY).correlate(schema.calib)
     )
-    is_imported = columns.document["note"].as_string().startswith(IMPORT_NOTE)
-    origin = sa.case((sa.not_(prefers_imported), 1), (is_built_here, 1), (is_imported, 0), else_=1)
+    origin = sa.case((sa.not_(prefers_imported), 1), (is_built_here, 1), (IS_IMPORTED, 0), else_=1)
     return origin, columns.valid_from.desc(), columns.version.desc(), columns.id.desc()
 
 
@@ -167,6 +174,7 @@ class CalibRegistry(SqlStore):
         author: str,
         reason: str = "",
         is_override: bool = False,
+        bad_input: str | None = None,
         at: datetime | None = None,
     ) -> CalibRecord:
         """Change a calib's state, and record author and reason.
@@ -178,6 +186,8 @@ class CalibRegistry(SqlStore):
         ----------
         is_override
             Certify it though its verification failed.
+        bad_input
+            The bad calib or exposure from which it was built, if that is why it is withdrawn.
         at
             Time of the change; default: now.
 
@@ -192,6 +202,7 @@ class CalibRegistry(SqlStore):
                 return None
             is_certified = state is CalibState.CERTIFIED
             changes: dict[str, Any] = {"is_overridden": is_certified and (is_override or record.is_overridden)}
+            changes["bad_input"] = bad_input
             if is_certified:
                 changes["certified_by"] = author[:200]
             return record.with_decision(state, reason[:MAX_REASON_LENGTH]).model_copy(update=changes)

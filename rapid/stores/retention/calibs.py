@@ -12,7 +12,8 @@ from rapid.errors import NotFoundError, StoreError
 from rapid.stores.products.naming import StoredFile
 from rapid.stores.products.store import VerifiableStore
 from rapid.stores.results import schema
-from rapid.stores.results.models import IMPORT_NOTE, CalibState
+from rapid.stores.results.models import CalibState
+from rapid.stores.results.registry import IS_IMPORTED
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.retention.models import FileCategory, KeepReason, Survey
 
@@ -135,7 +136,7 @@ class CalibUsage(SqlStore):
             calib.document["retired_at"].as_string().label("retired_at"),
             calib.document["conditions", "rotator_deg"].as_string().label("rotator_deg"),
             calib.document["conditions", "row_order"].as_string().label("row_order"),
-            calib.document["note"].as_string().startswith(IMPORT_NOTE).label("is_imported"),
+            IS_IMPORTED.label("is_imported"),
             last_change.scalar_subquery().label("changed_at"),
             sa.exists().where(name.calib_id == calib.calib_id, use.calib == name.id).label("is_used"),
             calib.created_at,

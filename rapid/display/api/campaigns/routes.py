@@ -39,7 +39,7 @@ from rapid.display.api.requests import (
 )
 from rapid.display.api.routes import DayObs
 from rapid.display.live.reader import EventReader
-from rapid.errors import BadRequestError, NotFoundError
+from rapid.errors import BadRequestError, NotFoundError, StillRunningError
 
 MAX_NIGHTS = 31
 """Maximum number of nights in one query for missing results."""
@@ -207,9 +207,9 @@ def campaign_routes(service: CampaignService) -> APIRouter:
             return make_accepted_response(
                 request, response, await service.submit(make_resume_request(await service.find(name)), by=user.name)
             )
+        except StillRunningError as error:
+            return JSONResponse(make_error_body("conflict", error.message, error.field), status_code=409)
         except BadRequestError as error:
-            if "still running" in error.message:
-                return JSONResponse(make_error_body("conflict", error.message, error.field), status_code=409)
             raise _strip_selection_prefix(error) from error
 
     @router.delete("/api/campaigns/{name}", summary="Cancel a campaign", status_code=202)

@@ -16,7 +16,7 @@ from alembic.migration import MigrationContext
 from rapid.errors import BadRecordError, ConfigurationError, LeaseLostError, Retry, StoreError
 from rapid.stores.results import migrations, schema
 from rapid.stores.results.migrations import NEWEST_REVISION
-from rapid.stores.results.models import IMPORT_NOTE, CalibRecord, DetectorState, DetectorStatus, QuarantineRecord
+from rapid.stores.results.models import CalibRecord, DetectorState, DetectorStatus, QuarantineRecord
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import open_results
 from tests.integration.rapid.stores.write_together import open_and_write
@@ -261,7 +261,7 @@ def test_a_newer_master_replaces_an_imported_calib_only_if_the_site_asks(results
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(tmp_path))
     built = _calib("a")(1).model_copy(update={"camera": "Summit"})
     day = timedelta(days=1)
-    origin = {"calib_id": "theirs", "certified_by": "operator", "note": f"{IMPORT_NOTE}a run"}
+    origin = {"calib_id": "theirs", "certified_by": "operator", "note": "imported from a run"}
     imported = built.model_copy(
         update=origin | {"valid_from": built.valid_from - day, "valid_to": built.valid_from + day}
     )

@@ -5,7 +5,6 @@ import pytest
 
 from rapid.board.requests.calibs import certify_calibs, reject_calibs
 from rapid.board.requests.verify import make_calib_answer
-from rapid.stores.results.models import IMPORT_NOTE
 from tests.integration.rapid.head.calibs.lab import DETECTOR
 from tests.integration.rapid.head.calibs.weeks import CAMERAS, KINDS, TIME_S, ChangingCamera, play_days
 
@@ -159,7 +158,9 @@ def test_new_gains_do_not_spoil_an_earlier_flat(camera, is_imported):
     flat = lab.results.calib("LabCam", camera.first["flat"])
     here = {"camera": "LabCam", "detector": DETECTOR, "valid_from": flat.valid_from}
     if is_imported:
-        store.certify(kind="flat", physical_filter="r_57", image=0.7 * store.load(flat).image, note=IMPORT_NOTE, **here)
+        store.certify(
+            kind="flat", physical_filter="r_57", image=0.7 * store.load(flat).image, butler_dataset="1", **here
+        )
     gains = {amp.name: {"gain": amp.gain * (1 + 0.06 * (n % 2))} for n, amp in enumerate(lab.detector.amps)}
     store.certify(kind="ptc", image=np.zeros((1, 1), np.float32), table=gains, **here)
 
