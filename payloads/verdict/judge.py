@@ -1,7 +1,7 @@
 """Judge an exposure: run the steps that `payloads.verdict` describes."""
 
-from collections.abc import Iterable, Mapping
-from typing import Any
+from collections.abc import Callable, Iterable, Mapping
+from typing import Any, NamedTuple
 
 from payloads.measured import as_finite_float
 from payloads.verdict.baselines import ExposureHistory
@@ -21,12 +21,45 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import may_be_on_sky
 from rapid.definitions.exposure.purpose import find_purpose
+from rapid.definitions.pipeline.kinds import PipelineKind
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.definitions.pipeline.store import find_pipeline_kind
 
 NO_PIXEL_SCALE = NotMeasured(
     code=UnmeasuredCode.PIXEL_SCALE.value,
     what="Sizes in arcsec",
     why="the camera's definition has no pixel scale, so sizes are in pixels",
 )
+
+
+class Judge(NamedTuple):
+    """How one kind of exposure gets its verdict: from features, which `judge_features` compares, or else directly."""
+
+    extract: Callable[..., Features] | None = None
+    grade: Callable[[SummaryLike], Verdict | None] = lambda _summary: None
+
+
+def _is_verified(summary: SummaryLike) -> bool:
+    return "verify_outcome" in summary.metrics
+
+
+def _judge_calibration(summary: SummaryLike) -> Verdict:
+    is_master = is_calib_build_pipeline(getattr(summary, "pipeline", ""))
+    purpose = Purpose.CALIBRATION if is_master else find_purpose(summary.image_type, summary.info)
+    if _is_verified(summary):
+        return judge_verification(summary.metrics, image_type=summary.image_type, purpose=purpose)
+    return judge_experiment("a test") if purpose.is_experiment else judge_unverified()
+
+
+NO_JUDGE = Judge()
+"""For wavefront sensors and guiders, which are only a part of an exposure."""
+
+JUDGES = {
+    PipelineKind.STARS: Judge(extract=extract_features),
+    PipelineKind.SPECTRUM: Judge(extract=extract_features),
+    PipelineKind.CALIBRATION: Judge(grade=_judge_calibration),
+    PipelineKind.GUIDER: NO_JUDGE,
+}
 
 
 def judge_features(features: Features, history: ExposureHistory, requirements: Requirements | None = None) -> Verdict:
@@ -46,10 +79,20 @@ def judge_features(features: Features, history: ExposureHistory, requirements: R
     return doubt_stale_card(verdict, features)
 
 
+def choose_judge(summary: SummaryLike, camera: Camera) -> Judge:
+    """Return the judge of a summary. Its pipeline's kind decides, unless it has no science image of the sky."""
+    if summary.detectors and camera.science_ids.isdisjoint(summary.detectors):
+        return NO_JUDGE
+
+    # A stored verification counts even if its pipeline has been redefined since.
+    if _is_verified(summary) or not may_be_on_sky(summary.image_type, summary.info):
+        return JUDGES[PipelineKind.CALIBRATION]
+    return JUDGES[find_pipeline_kind(getattr(summary, "pipeline", ""))]
+
+
 def is_judged_by_features(summary: SummaryLike, camera: Camera) -> bool:
     """Return whether a summary has science images of the sky, which are judged by their features."""
-    has_science = not summary.detectors or bool(camera.science_ids & summary.detectors.keys())
-    return has_science and "verify_outcome" not in summary.metrics and may_be_on_sky(summary.image_type, summary.info)
+    return choose_judge(summary, camera).extract is not None
 
 
 def select_science(summary: SummaryLike, camera: Camera, rows: Iterable[DetectorLike]) -> list[DetectorLike]:
@@ -75,17 +118,13 @@ def judge(
     Verdict or None
         None for a summary of wavefront sensors or guiders alone, because they are only a part of the exposure.
     """
-    if is_judged_by_features(summary, camera):
-        requirements = requirements or load_requirements()
-        science_results = select_science(summary, camera, rows)
-        features = extract_features(
-            summary, camera, science_results, requirements, auxiliary=auxiliary, is_provisional=is_provisional
-        )
-        return judge_features(features, ExposureHistory(), requirements)
-    if summary.detectors and not camera.science_ids & summary.detectors.keys():
-        return None
-    is_master = getattr(summary, "pipeline", "").startswith("build_")
-    purpose = Purpose.CALIBRATION if is_master else find_purpose(summary.image_type, summary.info)
-    if "verify_outcome" in summary.metrics:
-        return judge_verification(summary.metrics, image_type=summary.image_type, purpose=purpose)
-    return judge_experiment("a test") if purpose.is_experiment else judge_unverified()
+    chosen = choose_judge(summary, camera)
+    if chosen.extract is None:
+        return chosen.grade(summary)
+
+    requirements = requirements or load_requirements()
+    science_results = select_science(summary, camera, rows)
+    features = chosen.extract(
+        summary, camera, science_results, requirements, auxiliary=auxiliary, is_provisional=is_provisional
+    )
+    return judge_features(features, ExposureHistory(), requirements)

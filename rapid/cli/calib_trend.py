@@ -19,6 +19,7 @@ from rapid.cli.stores import DataStores, whoami
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.identifier_parsing import find_detector
 from rapid.definitions.metrics import describe
+from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:
@@ -222,7 +223,7 @@ def _format_metrics(all_series: "Sequence[SeriesSummary]") -> list[str]:
     for metric, series_group in groupby(all_series, lambda series: series.metric):
         metric_series = list(series_group)
         series_counts = Counter(
-            f"master {series.image_type}" if series.pipeline.startswith("build_") else series.image_type
+            f"master {series.image_type}" if is_calib_build_pipeline(series.pipeline) else series.image_type
             for series in metric_series
         )
         image_types = ", ".join(f"{kind} ({n} conditions)" if n > 1 else kind for kind, n in series_counts.items())

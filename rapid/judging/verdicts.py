@@ -19,7 +19,7 @@ from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Fe
 from payloads.verdict.features.units import convert_to_camera, with_gain_of_camera
 from payloads.verdict.grades import SEVERITY
 from payloads.verdict.identity_cache import cache_by_identity
-from payloads.verdict.judge import is_judged_by_features, select_science
+from payloads.verdict.judge import choose_judge, is_judged_by_features, select_science
 from payloads.verdict.requirements import Requirement, Requirements
 from payloads.verdict.table import ExposureTable
 from payloads.verdict.verdict import UnmeasuredCode, Verdict
@@ -120,7 +120,8 @@ def measure_features(
     """Return the features of an exposure, from its detectors' results and the earlier exposures. Nothing is stored."""
     table, setup = ExposureTable(store.references_tonight(summary)), read_setup(summary, camera)
     tonight = table.select(table.is_valid)
-    features = extract_features(
+    extract = choose_judge(summary, camera).extract or extract_features
+    features = extract(
         summary,
         camera,
         select_science(summary, camera, found),

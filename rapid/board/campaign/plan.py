@@ -11,6 +11,7 @@ from rapid.base.text.known_names import find_closest
 from rapid.base.text.plurals import pluralize
 from rapid.board.requests.campaigns import CampaignSelection
 from rapid.definitions.exposure.ids import exposure_id_to_seq_num
+from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.errors import BadRequestError, NotFoundError, RapidError, RawError
 from rapid.outside.arrival.listing import ExposureRaws
 from rapid.outside.arrival.models import RawHeader
@@ -196,7 +197,7 @@ def list_night_exposures(
 def _read_raws_from_results(results: ResultsStore, camera: str, exposure_id: int) -> ExposureRaws:
     raws = ExposureRaws()
     for result in results.results(exposure_id, camera=camera):
-        by_detector = raws.guiders if result.pipeline == "guider" else raws.raws
+        by_detector = raws.guiders if reads_guider_files(result.pipeline) else raws.raws
         by_detector.setdefault(result.detector, result.provenance.raw)
     return raws
 

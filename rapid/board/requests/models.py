@@ -22,6 +22,7 @@ from rapid.board.requests.selection import FIELDS_OF_KINDS, Selection
 from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.models import NAME as PIPELINE_NAME
+from rapid.definitions.pipeline.models import is_calib_build_pipeline, name_built_calib
 from rapid.documents import from_attributes
 
 MAX_DEADLINE_S = 7 * 86400.0
@@ -52,7 +53,7 @@ class Combine(StrEnum):
     @property
     def builds(self) -> str | None:
         """Kind of the new calib; None for other results."""
-        return self.value.removeprefix("build_") if self.value.startswith("build_") else None
+        return name_built_calib(self.value) if is_calib_build_pipeline(self.value) else None
 
     @property
     def input_types(self) -> frozenset[ImageType]:

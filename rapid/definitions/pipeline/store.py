@@ -20,6 +20,7 @@ from rapid.base.text.validation_errors import read_model
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.pipeline.kinds import PipelineKind
 from rapid.definitions.pipeline.models import (
     AFTERBURNER_SUFFIX,
     Pipeline,
@@ -28,6 +29,7 @@ from rapid.definitions.pipeline.models import (
     Step,
     base_pipeline_name,
     is_calib_build_pipeline,
+    name_built_calib,
 )
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import ConfigurationError, NotFoundError, RapidError
@@ -81,7 +83,7 @@ def find_payload(name: str) -> Any:
 
     A kind of calib without a payload of its own is built like a bias: as the clipped mean of its inputs.
     """
-    kind = name.removeprefix("build_")
+    kind = name_built_calib(name)
     if kind != name and kind in CALIB_KINDS and name not in list_entry_points(PAYLOADS):
         attributes = {"name": name, "kind": kind, "__doc__": CALIB_KINDS[kind].description}
         return type(name, (load_entry(PAYLOADS, "build_bias"),), attributes)
@@ -158,6 +160,20 @@ def default_pipeline_registry() -> PipelineRegistry:
     Those of the site in ``RAPID_PIPELINE_PATH`` come first, then those of installed packages, then the packaged ones.
     """
     return _load_registry_for_path(os.environ.get("RAPID_PIPELINE_PATH", ""))
+
+
+def find_pipeline_kind(name: str) -> PipelineKind:
+    """Return the kind of a pipeline or of its afterburner. One that is no longer defined is taken to measure stars."""
+    try:
+        registry = default_pipeline_registry()
+    except RapidError:
+        registry = packaged_pipeline_registry()  # Stored results can be read in spite of a mistake in a site's file.
+    return registry.kinds.get(base_pipeline_name(name) or name, PipelineKind.STARS)
+
+
+def reads_guider_files(pipeline: str) -> bool:
+    """Return whether the inputs of a pipeline are guider files, and not raws."""
+    return find_pipeline_kind(pipeline) is PipelineKind.GUIDER
 
 
 def main_pipeline(sizes: Mapping[str, int]) -> str:

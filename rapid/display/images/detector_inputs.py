@@ -19,6 +19,7 @@ from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.models import RawWcs
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.display.images.models import MissingRawError
 from rapid.display.live.archive import NightArchive
 from rapid.display.models import ExposureView
@@ -208,7 +209,7 @@ class DetectorInputFinder:
             for detector_status in view.detectors
             if detector_status.state not in {DetectorState.FINISHED, *STATES_WITHOUT_RAW}
             and detector_status.detector in self._camera.by_id
-            and detector_status.pipeline != "guider"
+            and not reads_guider_files(detector_status.pipeline)
             and not is_calib_build_pipeline(detector_status.pipeline)
         }
         if not pipeline_by_detector:

@@ -21,6 +21,7 @@ from rapid.board.requests.campaigns import MAX_REPORTED, CampaignAnswer
 from rapid.board.requests.completion import format_names
 from rapid.board.requests.models import Progress, RequestFault, RequestPriority, RequestRecord, RequestState
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.errors import BadRequestError
 from rapid.head.requests.batches import RequestBatch
 from rapid.head.requests.known_exposures import LocatedExposure
@@ -36,9 +37,6 @@ MAX_BATCHES_IN_FLIGHT = 20
 
 MAX_EXPOSURES_PER_STEP = 20
 """Number of exposures checked per call of `advance`, so that a campaign does not delay other requests."""
-
-GUIDER_PIPELINE = "guider"
-"""The pipeline that uses guider files."""
 
 
 @dataclass
@@ -183,7 +181,7 @@ class CampaignRequestHandler(RequestHandler):
 
     def _select_detectors(self, candidate: CampaignExposure, exposure: LocatedExposure) -> frozenset[int]:
         available = frozenset({*exposure.raws, *exposure.guiders})
-        if self.spec.pipeline == GUIDER_PIPELINE:
+        if self.spec.pipeline and reads_guider_files(self.spec.pipeline):
             available = frozenset(exposure.guiders)
         elif self.spec.pipeline is not None and self._detectors is None:
             available &= self._context.camera.science_ids

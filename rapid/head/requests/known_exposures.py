@@ -11,6 +11,7 @@ from rapid.board.requests.decide import ExposureMetadata
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.head.exposures import ArrivingExposure, RecentExposures
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.store import ResultsStore
@@ -147,8 +148,14 @@ class ExposureFinder:
                 exposure_id,
                 results[0].image_type,
                 info=info,
-                raws={result.detector: result.provenance.raw for result in results if result.pipeline != "guider"},
-                guiders={result.detector: result.provenance.raw for result in results if result.pipeline == "guider"},
+                raws={
+                    result.detector: result.provenance.raw
+                    for result in results
+                    if not reads_guider_files(result.pipeline)
+                },
+                guiders={
+                    result.detector: result.provenance.raw for result in results if reads_guider_files(result.pipeline)
+                },
             )
         return by_exposure
 

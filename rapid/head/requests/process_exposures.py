@@ -12,7 +12,7 @@ from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import Pipeline
-from rapid.definitions.pipeline.store import choose_pipeline, load_pipeline
+from rapid.definitions.pipeline.store import choose_pipeline, load_pipeline, reads_guider_files
 from rapid.head.requests.batches import BatchStage, RequestBatch
 from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.request_context import RequestContext, require_spec
@@ -168,7 +168,7 @@ class ExposureProcessor:
     ) -> RequestBatch:
         """Enqueue a batch under the request's own run name. ``even_if_ended`` also enqueues one that has already ended."""
         camera = self._context.camera
-        raws = exposure.guiders if pipeline.name == "guider" else exposure.raws
+        raws = exposure.guiders if reads_guider_files(pipeline.name) else exposure.raws
         expected = requested_detectors
         if exposure.read_out_names is not None:
             expected &= {camera.by_name[name].id for name in exposure.read_out_names & camera.by_name.keys()} | set(
@@ -248,7 +248,7 @@ class ExposureProcessor:
         exposure = self._context.finder.find_arrived(batch.key.exposure_id)
         if exposure is None or batch.spec is None:
             return
-        raws = exposure.guiders if batch.key.pipeline == "guider" else exposure.raws
+        raws = exposure.guiders if reads_guider_files(batch.key.pipeline) else exposure.raws
         new_raws = {
             detector: raws[detector] for detector in batch.requested_detectors & set(raws) - batch.enqueued_detectors
         }

@@ -12,6 +12,7 @@ import structlog
 from rapid.board.campaign.plan import Listing
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.redo import move_raws
+from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.errors import NotFoundError, StoreError
 from rapid.head.services.protocol import LeaderService, ServiceSettings
 
@@ -49,7 +50,7 @@ class MovedRawsService(LeaderService):
         except (StoreError, NotFoundError) as error:
             log.warning("cannot search for missing raws", exposure_id=batch.exposure_id, error=error.message)
             return
-        if raws := found.guiders if batch.pipeline == "guider" else found.raws:
+        if raws := found.guiders if reads_guider_files(batch.pipeline) else found.raws:
             n_moved = await self._job_queue.execute(move_raws, batch, raws)
             log.info("searched for moved raws", exposure_id=batch.exposure_id, n_moved=n_moved)
 

@@ -23,6 +23,7 @@ from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.errors import NotFoundError, RawError, RefusedError
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.decide import FileKind, classify_file
@@ -139,7 +140,7 @@ class RawLocator:
     def correct(self, exposure_id: int, listed: ExposureRaws) -> ExposureRaws:
         """Return an exposure's listed raws, with the files that were measured in place of any others with their id."""
         for raw in self.list_measured(exposure_id):
-            uris = listed.guiders if raw.result.pipeline == "guider" else listed.raws
+            uris = listed.guiders if reads_guider_files(raw.result.pipeline) else listed.raws
             if is_s3_uri(raw.file):
                 continue
             if file := self.locate(raw):
@@ -169,7 +170,7 @@ class RawLocator:
         versions = store.get(self._camera.name, results[0].exposure).contents if results else {}
         raws = {}
         for result in results:
-            key = format_raw_key((result.detector, result.pipeline == "guider"))
+            key = format_raw_key((result.detector, reads_guider_files(result.pipeline)))
             version = versions.get(key)
             fingerprint = Fingerprint.from_text(version.fingerprint) if version else None
             is_of_retake = fingerprint and fingerprint.begin != (result.begin.isoformat() if result.begin else "")
@@ -194,7 +195,7 @@ class RawLocator:
             yield raw.file
         if self._list_exposure is not None:
             listed = self._list_exposure(raw.result.exposure)
-            uri = (listed.guiders if raw.result.pipeline == "guider" else listed.raws).get(raw.result.detector)
+            uri = (listed.guiders if reads_guider_files(raw.result.pipeline) else listed.raws).get(raw.result.detector)
             yield from [_to_file(uri)] if uri else []
         for folder in filter(Path.is_dir, self._folders):
             yield from self._search(folder, raw)

@@ -8,6 +8,7 @@ pipelines:
       - payload: assemble
 
   - name: quicklook
+    kind: stars
     version: "1"
     description: Calibrate a sky image with the available calibs and measure its quality.
     steps:
@@ -77,6 +78,7 @@ pipelines:
       - payload: calib_stats
 
   - name: spectrum
+    kind: spectrum
     version: "1"
     description: Calibrate, then find and extract the brightest slitless spectrum.
     steps:
@@ -84,6 +86,7 @@ pipelines:
       - payload: spectrum
 
   - name: guider
+    kind: guider
     version: "2"
     description: Measure the star in each stamp of a guider file, and make a movie of it.
     steps:

@@ -9,6 +9,7 @@ from payloads.verification.models import Outcome, Verification, worst_outcome
 from rapid.definitions.calib_admission import Standing
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.times import as_utc
+from rapid.definitions.pipeline.models import is_calib_build_pipeline, name_built_calib
 from rapid.display.api.calibrations.models import (
     AmpTest,
     DetectorMasterCalib,
@@ -21,16 +22,13 @@ from rapid.display.api.calibrations.models import (
 from rapid.documents import from_attributes
 from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult, DetectorState, ExposureSummary
 
-CALIB_BUILD_PIPELINE_PREFIX = "build_"
-"""Prefix of the names of the pipelines that combine exposures into master calibs, such as ``build_bias``."""
-
 
 def make_verified_item_view(summary: ExposureSummary) -> VerifiedItemView | None:
     """Describe the calibration exposure or calib build of a summary. Return None for any other summary."""
-    is_calib_build = summary.pipeline.startswith(CALIB_BUILD_PIPELINE_PREFIX)
+    is_calib_build = is_calib_build_pipeline(summary.pipeline)
     if not is_calib_build and summary.image_type != summary.pipeline and "verify_outcome" not in summary.metrics:
         return None
-    kind = summary.pipeline.removeprefix(CALIB_BUILD_PIPELINE_PREFIX) if is_calib_build else summary.image_type
+    kind = name_built_calib(summary.pipeline) if is_calib_build else summary.image_type
     outcome = summary.metrics.get("verify_outcome")
     n_failed_amps = summary.metrics.get("verify_n_failed_amps")
     failure_list = str(summary.metrics.get("verify_failures") or "")
