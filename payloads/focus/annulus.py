@@ -93,11 +93,16 @@ def _sector_profiles(
 def _find_crossings(
     profiles: NDArray[np.float64], levels: NDArray[np.float64], starts: NDArray[np.intp]
 ) -> NDArray[np.float64]:
-    """Return the radius [px] at which each profile first falls below its level, from its start on; NaN if it never does."""
+    """Return the radius [px] at which each profile falls below its level, from its start on; NaN if it never does.
+
+    Noise gives a faint ring several crossings, of which the first lies too far inside. The one that best divides the bright
+    bins from the dark ones is taken.
+    """
     values, next_values, levels = profiles[:, :-1], profiles[:, 1:], levels[:, None]
     is_crossing = (next_values < levels) & (levels <= values) & (np.arange(values.shape[1]) >= starts[:, None])
     sectors = np.flatnonzero(is_crossing.any(axis=1))
-    k = is_crossing[sectors].argmax(axis=1)
+    balance = np.cumsum(np.minimum(values - levels, levels), axis=1)
+    k = np.where(is_crossing, balance, -np.inf)[sectors].argmax(axis=1)
     radii = np.full(len(profiles), np.nan)
     # Bin k has radii k to k+1, so its value belongs to the middle.
     radii[sectors] = k + 0.5 + (values - levels)[sectors, k] / (values - next_values)[sectors, k]

@@ -33,6 +33,9 @@ OBSCURATION = 0.61
 MAX_BAD_FRACTION = 0.02
 """Maximum fraction of bad pixels in the stamp of a donut."""
 
+MIN_RELATIVE_FLUX = 0.02
+"""Flux of a donut, relative to the brightest one, below which it is ignored. Many noisy ones would outvote the target."""
+
 MAX_ELLIPTICITY = 0.3
 """Maximum ellipticity of a donut. Aberrations and vignetting cause less, so a larger one means a blend."""
 
@@ -225,7 +228,9 @@ def warm_up_donuts() -> None:
 
 
 def _reject_outliers(donuts: list[Donut]) -> list[Donut]:
-    """Reject sources of another size (blends, galaxies, ghosts), because all stars are equally far from focus."""
+    """Reject faint donuts, and sources of another size (blends, galaxies, ghosts). All stars are equally far from focus."""
+    brightest_e = max((donut.flux_e for donut in donuts), default=0.0)
+    donuts = [donut for donut in donuts if donut.flux_e >= MIN_RELATIVE_FLUX * brightest_e]
     if len(donuts) < 4:
         return donuts
     diameters = np.array([donut.diameter_px for donut in donuts])

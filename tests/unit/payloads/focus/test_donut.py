@@ -207,3 +207,17 @@ def test_sector_profiles_agree_with_numpy():
                 assert mean[k, radius] == pytest.approx(values.mean())
         filled = np.flatnonzero(count[k])
         assert mean[k] == pytest.approx(np.interp(np.arange(n_radii), filled, mean[k, filled]))
+
+
+def test_a_faint_ring_is_not_measured_too_small():
+    radius = np.hypot(*np.mgrid[-150:151, -150:151])
+    ring = 3.0 * ((radius < 91) & (radius > 32))
+    stamps = ring + np.random.default_rng(1).normal(0, 8, (5, *ring.shape))
+    radii = [measure_annulus(stamp, 150, 150, 88, noise=8).outer_radius_px for stamp in stamps]
+    assert np.mean(radii) == pytest.approx(91, rel=0.01)
+
+
+def test_faint_donuts_do_not_outvote_the_target():
+    light = make_donut_field(60.0, flux=1e6)
+    add_donut(light, 1080, 850, radius_px=66.5, flux=3e8)
+    assert run_donut_payload(with_noise(light)).metrics["donut_diameter_px"] == pytest.approx(133.0, abs=0.6)
