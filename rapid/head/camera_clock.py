@@ -135,6 +135,8 @@ class CameraClock:
             is_live = is_live or is_from_camera
             if is_live and (is_from_camera or arrival.is_ahead):
                 arrival = self._with_clock_offset(arrival)
+            if (is_live or not self._has_age_limit) and not is_late:
+                arrival = self._keep_time_of_arrival(arrival)
             if is_live and not is_late:
                 arrival = self._order_by_arrival(arrival, is_copied=is_copied, now=now)
         arrival = replace(arrival, stamp=replace(arrival.stamp, is_archival=not is_live))
@@ -216,6 +218,15 @@ class CameraClock:
         if arrival.is_ahead or (arrival.lag_s > CLOCK_TOLERANCE_S and not is_sped_up):
             stamp = replace(stamp, observed_at=stamp.arrived_at)
         return replace(arrival, stamp=stamp)
+
+    def _keep_time_of_arrival(self, arrival: _Arrival) -> _Arrival:
+        """Return an old exposure with its arrival as its time, if its night has had such a time. Alerts ignore earlier ones."""
+        newest = self._newest
+        if newest is None or newest.stamp.observed_at != newest.stamp.arrived_at or arrival.lag_s <= CLOCK_TOLERANCE_S:
+            return arrival
+        if exposure_id_to_day_obs(arrival.exposure_id) != exposure_id_to_day_obs(newest.exposure_id):
+            return arrival
+        return replace(arrival, stamp=replace(arrival.stamp, observed_at=arrival.stamp.arrived_at))
 
     def _order_by_arrival(self, arrival: _Arrival, *, is_copied: bool, now: datetime) -> _Arrival:
         """Return a live exposure with the epoch and the time that put it where its arrival says."""

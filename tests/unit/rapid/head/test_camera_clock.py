@@ -199,3 +199,12 @@ def test_a_starting_head_puts_the_files_from_before_a_correction_first():
     site.receive(right, modified_at=right)
     site.receive(ahead + 2 * HOUR, modified_at=ahead)
     assert site.newest == site.summaries[0].exposure
+
+
+def test_old_raws_that_are_sent_at_an_uneven_pace_still_raise_their_alert():
+    site = Observatory(has_counter=True, max_age_s=None)
+    site.observe("ggg", offset=-YEAR)
+    for header_end in list_times(site.now - YEAR + timedelta(seconds=40)):
+        site.now += timedelta(seconds=3)
+        site.receive(header_end, modified_at=site.now, letter="b")
+    assert site.alerts["exposures"].severity == "serious"
