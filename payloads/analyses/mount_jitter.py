@@ -44,6 +44,8 @@ def mount_jitter(span: Span, *, window_s: Annotated[float, Field(ge=1, le=MAX_RE
     window_rows, worst_window, worst_arcsec = [], None, -1.0
     for window in _iter_tracking_windows(span, np.linspace(0.0, duration_s, n_windows + 1)):
         metrics = mount_metrics(window.axes, field_radius_deg=span.field_radius_deg, hexapods=window.hexapods)
+        if metrics[IMAGE_MOTION_METRIC] is None:
+            continue  # Timebase errors have left too few samples.
         window_rows.append({"time_s": window.start_s, **metrics})
         if (motion_arcsec := float(metrics[IMAGE_MOTION_METRIC] or 0.0)) > worst_arcsec:
             worst_window, worst_arcsec = window, motion_arcsec

@@ -15,6 +15,10 @@ from rapid.definitions.exposure.models import is_on_sky
 IMAGE_MOTION_METRIC = "mount_motion_image_degradation_arcsec"
 """Name of the metric for the RMS motion of a star's image that the mount causes [arcsec]."""
 
+TIMEBASE_METRIC = "mount_timebase_error_s"
+MIN_TIMED_SAMPLES = 12
+"""Number of samples that a motion needs after a timebase error. The fit of the track takes five."""
+
 FWHM_METRIC = "psf_fwhm_arcsec_median"
 
 
@@ -25,12 +29,14 @@ class AxisSamples:
     time_s: NDArray[np.float64]
     actual_deg: NDArray[np.float64]
     demand_deg: NDArray[np.float64] | None
+    timebase_error_s: float = 0.0
+    """The largest error of the interval between rows of packed samples; 0 if their times are right."""
 
     def between(self, first_s: float, last_s: float) -> "AxisSamples":
         """Return the samples from one time up to another."""
         window = slice(*np.searchsorted(self.time_s, [first_s, last_s]))
         demand = None if self.demand_deg is None else self.demand_deg[window]
-        return AxisSamples(self.time_s[window], self.actual_deg[window], demand)
+        return AxisSamples(self.time_s[window], self.actual_deg[window], demand, self.timebase_error_s)
 
 
 @dataclass(frozen=True)
@@ -82,6 +88,10 @@ def mount_metrics(
     ValueError
         Raised if the samples of an axis are too few or not finite.
     """
+    timebase_error_s = max(axis.timebase_error_s for axis in axes.values())
+    if timebase_error_s and min(len(axis.time_s) for axis in axes.values()) < MIN_TIMED_SAMPLES:
+        return {IMAGE_MOTION_METRIC: None, TIMEBASE_METRIC: timebase_error_s}
+
     motions = {name: axis_motion(axis.time_s, axis.actual_deg, axis.demand_deg) for name, axis in axes.items()}
     hexapod_rms = {f"mount_{name}_rms_arcsec": samples.rms_arcsec for name, samples in (hexapods or {}).items()}
     combined = mount_motion(
@@ -96,6 +106,8 @@ def mount_metrics(
         IMAGE_MOTION_METRIC: combined.image_rms_arcsec,
         "mount_motion_fwhm_arcsec": combined.fwhm_arcsec,
     }
+    if timebase_error_s:  # Such a motion is shown with its flag, but no verdict rests on it.
+        metrics |= {TIMEBASE_METRIC: timebase_error_s, "mount_motion_fwhm_arcsec": None}
     for name, motion in motions.items():
         metrics[f"mount_{name}_rms_arcsec"] = motion.rms_arcsec
         metrics[f"mount_{name}_peak_arcsec"] = motion.peak_arcsec

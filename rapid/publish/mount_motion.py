@@ -10,7 +10,7 @@ from functools import lru_cache
 
 import structlog
 
-from payloads.mount.metrics import IMAGE_MOTION_METRIC, add_fwhm_share, get_time_span
+from payloads.mount.metrics import IMAGE_MOTION_METRIC, TIMEBASE_METRIC, add_fwhm_share, get_time_span
 from rapid.base.text.plurals import pluralize
 from rapid.outside.telemetry.influx import TelemetryError, TelemetryReader, read_mount
 from rapid.outside.telemetry.models import TelemetryConfig
@@ -73,11 +73,13 @@ class MountMotionDestination(ResultsDestination):
 
     def _measure_and_draw(self, name: str, begin: datetime, end: datetime) -> tuple[dict[str, Scalar], bytes | None]:
         record = read_mount(self._reader, self._reader.config, begin, end)
-        if self._products is None:
+        if self._products is None or record.metrics[IMAGE_MOTION_METRIC] is None:
             return record.metrics, None
         from payloads.mount.plot import plot_mount  # matplotlib would delay the role's start
 
         title = f"{name}: image motion {record.metrics[IMAGE_MOTION_METRIC]:.3f}″ rms"
+        if TIMEBASE_METRIC in record.metrics:
+            title += ", unreliable because of timebase errors"
         return record.metrics, plot_mount(record.axes, record.hexapods, title=title)
 
     def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:  # noqa: ARG002 - required by the interface

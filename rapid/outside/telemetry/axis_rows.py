@@ -9,6 +9,9 @@ from payloads.mount.kernels import interpolate_demand
 from payloads.mount.metrics import AxisSamples
 from rapid.outside.telemetry.models import AxisSeries
 
+TIMEBASE_TOLERANCE = 0.05
+"""Relative error of the interval between packed rows above which the summit flags their times (``hasTimebaseErrors``)."""
+
 
 def axis_fields(axis: AxisSeries) -> list[str]:
     """Return the fields to query for an axis. The first is an actual position, which every usable row has."""
@@ -37,14 +40,19 @@ def axis_samples(
         return AxisSamples(row_time_s, row_time_s, None)
     sample_offsets_s = np.arange(axis.samples_per_row) / axis.rate_hz
     start_s = demand_start_s = row_time_s - sample_offsets_s[-1]
+    timebase_error_s = 0.0
     timestamps = columns.get(axis.actual_time)
     if timestamps is not None and np.isfinite(timestamps).any():
+        timebase_error_s = _measure_timebase_error(axis, timestamps)
         # The timestamps come from the mount controller's clock, whose time scale is unknown. Only differences are used.
         clock_offset_s = np.nanmedian(timestamps - start_s)
         start_s = demand_start_s = timestamps - clock_offset_s
         demand_timestamps = columns.get(axis.demand_time)
         if demand_timestamps is not None and np.isfinite(demand_timestamps).any():
             demand_start_s = demand_timestamps - clock_offset_s
+
+    if timebase_error_s:
+        sample_offsets_s[1:] = np.nan  # Only the first sample of a row has a known time.
 
     def flatten_samples(
         field: str, row_start_s: NDArray[np.float64]
@@ -57,10 +65,22 @@ def axis_samples(
 
     time_s, actual_deg = flatten_samples(axis.actual, start_s)
     if not axis.demand or not all(np.isfinite(columns[name]).all() for name in _array_field_names(axis, axis.demand)):
-        return AxisSamples(time_s, actual_deg, None)
+        return AxisSamples(time_s, actual_deg, None, timebase_error_s)
     demand_deg = interpolate_demand(time_s, *flatten_samples(axis.demand, demand_start_s))
     has_demand = np.isfinite(demand_deg)
-    return AxisSamples(time_s[has_demand], actual_deg[has_demand], demand_deg[has_demand])
+    return AxisSamples(time_s[has_demand], actual_deg[has_demand], demand_deg[has_demand], timebase_error_s)
+
+
+def _measure_timebase_error(axis: AxisSeries, timestamps: NDArray[np.float64]) -> float:
+    """Return by how much the intervals of packed rows differ from their nominal length [s]. A lost row is no error."""
+    intervals = np.diff(np.unique(timestamps[np.isfinite(timestamps)]))
+    if axis.samples_per_row == 1 or not len(intervals):
+        return 0.0
+
+    nominal_s = axis.samples_per_row / axis.rate_hz
+    remainders = np.abs(intervals - nominal_s * np.rint(intervals / nominal_s))
+    error_s = float(max(remainders.max(), abs(np.median(intervals) - nominal_s)))
+    return error_s if error_s > TIMEBASE_TOLERANCE * nominal_s else 0.0
 
 
 def _array_field_names(axis: AxisSeries, field: str) -> list[str]:

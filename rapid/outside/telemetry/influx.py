@@ -183,9 +183,9 @@ class TelemetryReader:
         if not n_samples:
             raise TelemetryError(f"{axis.measurement} has no sample during the exposure")
         gap_s = float(np.diff(samples.time_s, prepend=0.0, append=duration_s).max())
-        if gap_s > self.config.max_gap_s:
+        if gap_s > self.config.max_gap_s + samples.timebase_error_s:
             raise TelemetryError(f"{axis.measurement} has no sample for {gap_s:.1f} s of the exposure")
-        if n_samples < self.config.min_rate_hz * duration_s:
+        if n_samples < self.config.min_rate_hz * duration_s and not samples.timebase_error_s:
             raise TelemetryError(
                 f"{axis.measurement} has {pluralize(n_samples, 'sample')} in {duration_s:.1f} s: too few"
             )

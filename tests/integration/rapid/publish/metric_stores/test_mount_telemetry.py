@@ -329,3 +329,20 @@ def test_an_invalid_telemetry_setting_is_reported_by_name():
         make_mount_motion(settings, None, None, camera="LSSTCam")
     assert make_mount_motion(make_settings(), None, None, camera="LSSTCam") == ()
     assert make_mount_motion(make_settings(telemetry={"url": "http://efd:8086"}), None, None, camera="GMOS") == ()
+
+
+@pytest.mark.parametrize(("hours", "duration_s", "motion"), [(41, 30, pytest.approx(0.0, abs=0.01)), (42, 3, None)])
+def test_rows_with_wrong_times_are_flagged_and_feign_no_motion(influx, hours, duration_s, motion):
+    begin = BEGIN + timedelta(hours=hours)
+    start = write_tracking(influx, begin)
+    first_s = np.arange(-3.5, 33.0, 1.25)
+    for topic, axes in {"AzEl": ("azimuth", "elevation"), "Nasmyth": ("nasmyth2",)}.items():
+        fields = {f"{axis}CalculatedAngle{n}": 50 + 0.003 * (first_s + n / 80) for axis in axes for n in range(100)}
+        fields["cRIO_timestamp"] = start.timestamp() + first_s
+        write_series(influx, f"lsst.sal.ATMCS.mount_{topic}_Encoders", start, first_s + 1.25, **fields)
+
+    config = TelemetryConfig(url=influx.url).for_camera("LATISS")
+    metrics = read_mount(TelemetryReader(config), config, begin, begin + timedelta(seconds=duration_s)).metrics
+    assert metrics["mount_timebase_error_s"] == pytest.approx(0.25)
+    assert metrics[IMAGE_MOTION_METRIC] == motion
+    assert metrics.get("mount_motion_fwhm_arcsec") is None
