@@ -31,7 +31,12 @@ def witness_picture(binned: bytes, *, title: str) -> bytes:
         image = hdus[0].data
     if image is None or image.ndim != 2 or not image.size:
         raise ValueError("no image")
-    grey = _stretch(np.ascontiguousarray(image, dtype=np.float32))
+    return draw_detector(np.ascontiguousarray(image, dtype=np.float32), title=title)
+
+
+def draw_detector(image: NDArray[np.float32], *, title: str) -> bytes:
+    """Return a JPEG of an image, with a title above it."""
+    grey = _stretch(image)
     scale = min(max(800 / max(grey.shape), 1.0), MAX_SIDE / max(grey.shape))
     if scale != 1.0:
         method = cv2.INTER_NEAREST if scale > 1 else cv2.INTER_AREA

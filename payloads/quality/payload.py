@@ -222,7 +222,7 @@ class ImageQuality:
         sky = measure_sky(
             image, frame.mask, factor=bin_factor, workspace=self._choose_workspace(frame), blocks=frame.blocks
         )
-        frame.metrics.update(_sky_metrics(sky, frame.gain))
+        frame.metrics.update(sky_metrics(sky, frame.gain))
 
     def _measure_stars(self, frame: Frame, image: Any) -> SkyBackground | None:
         """Add the results of a star field to the frame, and return its sky; None if the image is a spectrum."""
@@ -250,7 +250,7 @@ class ImageQuality:
         sky = quality.sky
         image = image if quality.repaired_image is None else quality.repaired_image
         metrics: dict[str, Metric] = dict.fromkeys(PSF_METRICS)
-        metrics |= _sky_metrics(sky, gain)
+        metrics |= sky_metrics(sky, gain)
         if crowding := measure_crowding(frame.assembled("quality"), sky):
             metrics["sky_crowding"] = crowding
         metrics |= {
@@ -342,7 +342,8 @@ def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: floa
     return metrics, streaks
 
 
-def _sky_metrics(sky: SkyBackground, gain: float) -> dict[str, Metric]:
+def sky_metrics(sky: SkyBackground, gain: float) -> dict[str, Metric]:
+    """Return the metrics of the background."""
     values = {"sky_level_e": sky.level, "sky_noise_e": sky.noise, "sky_gradient_e": sky.gradient}
     counts = {"n_saturated_px": sky.n_saturated_px, "n_bad_px": sky.n_bad_px}
     return {**{name: None if value is None else value * gain for name, value in values.items()}, **counts}

@@ -3,21 +3,39 @@
 from typing import ClassVar, Literal
 
 import numpy as np
+from numpy.typing import NDArray
 from pydantic import Field, field_validator
 
+from payloads.close_ups.cutouts import Cutout
+from payloads.mask import SAT
+from payloads.measured import as_finite_float
 from payloads.plugin import Frame, PayloadConfig
-from payloads.spectrum.kernels import assign_wavelengths, extract_spectrum, find_trace, find_zero_order
+from payloads.quality.payload import sky_metrics
+from payloads.quality.sky import measure_sky
+from payloads.spectrum.kernels import assign_wavelengths, cut_along_trace, extract_spectrum, find_zero_order
+from payloads.spectrum.quality import (
+    TRACE_TO_STAR_WIDTH,
+    measure_first_order,
+    measure_pixel_noise,
+    measure_star_ellipticity,
+)
+from payloads.spectrum.trace import Trace, find_trace
+
+MIN_WIDTH_ARCSEC = 0.35
+"""Width of the sharpest trace that the seeing allows."""
+BLEED_FRACTION = 0.7
+"""Fraction of the nominal saturation level above which a pixel may be a part of a bleed. Full wells differ."""
 
 
 class SpectrumQuickLook:
     """Extracts the trace and flux of the brightest spectrum, by pixel and, if the dispersion is set, by wavelength.
 
     Writes the table ``spectrum`` and the metrics ``spectrum_*``. Without a significant trace, the metrics are None and
-    there is no table.
+    there is no table. ``psf_fwhm_arcsec`` is the FWHM that a star would have, from the width of the trace.
     """
 
     name: ClassVar[str] = "spectrum"
-    version: ClassVar[str] = "2"
+    version: ClassVar[str] = "3"
 
     class Config(PayloadConfig):
         """Layout of the spectrum, and settings of the extraction."""
@@ -34,7 +52,12 @@ class SpectrumQuickLook:
             description="Position of the zeroth order along the dispersion; None to search it on the trace's line.",
         )
         dispersion: Literal["x", "y"] = Field(default="y", description="Axis along which light is dispersed.")
-        half_width_px: int = Field(default=10, ge=1, le=200, description="Half width of the aperture.")
+        half_width_px: int = Field(
+            default=10,
+            ge=1,
+            le=200,
+            description="Half width of the aperture of the flux. That of the rate follows the seeing.",
+        )
         gap_px: int = Field(default=6, ge=0, le=200, description="Gap between aperture and background.")
         side_px: int = Field(default=20, ge=5, le=500, description="Width of the background on each side.")
         threshold_sigma: float = Field(default=8.0, gt=0, description="Minimum S/N of a trace.")
@@ -57,13 +80,22 @@ class SpectrumQuickLook:
         PayloadError
             Raised if no payload has assembled the image yet.
         """
-        config, assembled = self.config, frame.assembled("spectrum")
+        config, assembled = self.config, np.ascontiguousarray(frame.assembled("spectrum"), np.float32)
         image = assembled if config.dispersion == "y" else np.ascontiguousarray(assembled.T)
         unit = "e" if frame.unit == "electron" else "adu"
         names = (f"spectrum_flux_max_{unit}", "spectrum_snr_median", "spectrum_trace_px", "spectrum_tilt",
                  "spectrum_fwhm_px", f"spectrum_background_{unit}", "spectrum_zero_order_px")  # fmt: skip
         frame.metrics.update(dict.fromkeys(names))
-        trace = find_trace(image, threshold_sigma=config.threshold_sigma)
+        frame.metrics["spectrum_rate_e_per_s"] = None
+        frame.metrics |= sky_metrics(measure_sky(assembled, frame.mask, factor=4, blocks=frame.blocks), frame.gain)
+        frame.metrics["sky_noise_e"] = frame.gain * measure_pixel_noise(image)
+
+        trace = find_trace(
+            image,
+            threshold_sigma=config.threshold_sigma,
+            min_width_px=max(MIN_WIDTH_ARCSEC / frame.camera.pixel_scale_arcsec, 2.0),
+            bleed_level=_find_bleed_level(frame),
+        )
         frame.metrics["spectrum_found"] = trace is not None
         frame.applied.append("spectrum")
         if trace is None:
@@ -72,6 +104,7 @@ class SpectrumQuickLook:
             image, trace, half_width_px=config.half_width_px, gap_px=config.gap_px, side_px=config.side_px
         )
         good = np.isfinite(spectrum.flux) & (spectrum.noise > 0)
+        good &= np.isin(np.arange(len(image)), trace.rows)
         frame.metrics.update(
             {
                 f"spectrum_flux_max_{unit}": float(spectrum.flux[good].max()) if good.any() else None,
@@ -95,8 +128,41 @@ class SpectrumQuickLook:
         if zero_order_px is None:
             zero_order_px = find_zero_order(spectrum.flux, fwhm_px=trace.fwhm_px)
         frame.metrics["spectrum_zero_order_px"] = zero_order_px
+        self._add_quality(frame, image, trace, zero_order_px)
         if config.nm_per_px is not None and zero_order_px is not None:
             wavelengths = assign_wavelengths(
                 len(spectrum.flux), zero_order_px=zero_order_px, nm_per_px=config.nm_per_px
             )
             frame.tables["spectrum"]["wavelength_nm"] = [float(nm) if np.isfinite(nm) else None for nm in wavelengths]
+
+    def _add_quality(self, frame: Frame, image: NDArray[np.float32], trace: Trace, zero_order_px: float | None) -> None:
+        """Add what the verdict and the plot need."""
+        order = measure_first_order(image, trace)
+        pixel_arcsec = frame.camera.pixel_scale_arcsec
+        metrics, table = frame.metrics, frame.tables["spectrum"]
+
+        metrics["psf_fwhm_arcsec"] = metrics.get("psf_fwhm_arcsec") or order.star_fwhm_px * pixel_arcsec
+        metrics["spectrum_kurtosis"] = order.kurtosis
+        metrics["spectrum_peak_e"] = frame.gain * float(np.quantile(order.cutout[trace.rows].max(axis=1), 0.98))
+        widths_arcsec = order.widths_px * pixel_arcsec / TRACE_TO_STAR_WIDTH
+        table["fwhm_arcsec"] = [as_finite_float(width) for width in widths_arcsec.round(3).tolist()]
+
+        if frame.info.exposure_time_s:
+            to_rate = frame.gain / frame.info.exposure_time_s
+            metrics["spectrum_rate_e_per_s"] = to_rate * order.continuum
+            metrics["spectrum_rate_error_e_per_s"] = to_rate * order.continuum_error
+            table["rate_e_per_s"] = (to_rate * order.flux).round(2).tolist()
+
+        if frame.mask is not None:
+            mask = frame.mask if self.config.dispersion == "y" else frame.mask.T
+            core = np.nan_to_num(cut_along_trace(mask, trace, round(trace.fwhm_px / 2))[trace.rows]).astype(np.int64)
+            metrics["spectrum_saturated_fraction"] = float((core & SAT).any(axis=1).mean())
+
+        if zero_order_px is not None:
+            ellipticity = measure_star_ellipticity(order.cutout, zero_order_px, bleed_level=_find_bleed_level(frame))
+            metrics["spectrum_star_ellipticity"] = ellipticity
+        frame.files["spectrum_cutout"] = Cutout(frame.gain * order.cutout.T, 0, -(order.cutout.shape[1] // 2)).to_file()
+
+
+def _find_bleed_level(frame: Frame) -> float:
+    return BLEED_FRACTION * min(amp.saturation * amp.gain for amp in frame.detector.amps) / frame.gain

@@ -147,6 +147,8 @@ class CauseKind(StrEnum):
         {"field": Message("Overexposed: {fraction:percent} of the pixels are saturated",
                           "If this is a flat, shorten it. Otherwise keep the shutter closed until you have found the "
                           "source of the light.", BAD),
+         "spectrum": Message("Saturated spectrum: {fraction:percent} of the first order is lost",
+                             "Repeat it with half the exposure time, or less.", BAD),
          "region": Message("Saturated region: {lost:percent} of the field is saturated{place}",
                            "If the target is not this bright, look for a light in the dome.")},
         explains=(USABLE, TIME), is_actionable=True, group=BACKGROUND, role=Role.NO_IMAGE)
@@ -306,6 +308,10 @@ class CauseKind(StrEnum):
          "blank": Message("No stars or other sources in {time:.0f} s: probably thick cloud or a closed cover",
                           "Find out what blocks the light before anything is opened. If nothing does, check the focus and "
                           "the tracking.", BAD),
+         "spectrum": Message("No spectrum: the target is lost or behind thick cloud, or the grating is not in the beam",
+                             "Take a direct image, and acquire the target again. If it is there, check the grating.", BAD),
+         "faint_spectrum": Message("Very faint spectrum: the target is lost or behind thick cloud, or the exposure is too short",
+                                   "Take a direct image, and acquire the target again. If it is there, expose for longer.", BAD),
          "shapeless": Message("No measurable stars: the telescope moved, or it is far out of focus",
                               "Repeat the exposure. If it is the same, check tracking and focus.", BAD)},
         group=LIGHT, role=Role.CONSEQUENCE)
@@ -315,6 +321,8 @@ class CauseKind(StrEnum):
                             "Check the pointing and acquire the field again.", BAD),
          "changed": Message("Other stars than before at these coordinates: probably a pointing error",
                             "If the target is not in the field, acquire it again.", Judgement.USABLE),
+         "spectrum": Message("Target lost: the brightest spectrum is much fainter than the target's, and {offset:size} from its place",
+                             "Take a direct image, and acquire the target again.", BAD, role=Role.SPECIFIC),
          "far": Message("Pointing error: the field is offset by {offset:size}, {fraction:percent} of its width",
                         "Check the pointing and acquire the field again.", BAD, role=Role.SPECIFIC),
          "offset": Message("Pointing offset: {offset:size}, {fraction:percent} of the field's width",

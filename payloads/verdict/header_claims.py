@@ -43,6 +43,10 @@ def judge_test_without_stars(features: Features, history: ExposureHistory) -> Ve
         return judge_experiment("a test")
     if features.setup.is_said_closed and not _interrupts_observing(features, history):
         return judge_experiment("a test in a closed dome")
+
+    sun_altitude_deg = features.background.sun_altitude_deg if features.background else None
+    if features.setup.purpose is Purpose.ENGINEERING and (sun_altitude_deg or 0.0) > 0:
+        return judge_experiment("a test in daylight")
     return None
 
 

@@ -10,6 +10,7 @@ from payloads.verdict.decide import decide_verdict
 from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike
 from payloads.verdict.features.models import Features
+from payloads.verdict.features.spectrum import extract_spectrum_features
 from payloads.verdict.header_claims import doubt_stale_card, judge_experiment, judge_test_without_stars
 from payloads.verdict.limits import check_limits, list_unmeasured
 from payloads.verdict.precedence import diagnose
@@ -56,7 +57,7 @@ NO_JUDGE = Judge()
 
 JUDGES = {
     PipelineKind.STARS: Judge(extract=extract_features),
-    PipelineKind.SPECTRUM: Judge(extract=extract_features),
+    PipelineKind.SPECTRUM: Judge(extract=extract_spectrum_features),
     PipelineKind.CALIBRATION: Judge(grade=_judge_calibration),
     PipelineKind.GUIDER: NO_JUDGE,
 }

@@ -13,7 +13,7 @@ from payloads.verdict.formatting import format_names
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.signals import BaselineQuantity, Signals
 from payloads.verdict.star_shapes import has_rings, has_trails
-from payloads.verdict.verdict import SPECTRUM_REASON, Check, NotMeasured, UnmeasuredCode
+from payloads.verdict.verdict import Check, NotMeasured, UnmeasuredCode
 from rapid.base.text.plurals import pluralize
 
 MAX_USABLE_MISS_FACTOR = 1.1
@@ -169,6 +169,8 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
         unmeasured.append((UnmeasuredCode.PENDING_DETECTORS.value, "Remaining CCDs", reason))
     if features.psf is None and (on_fwhm is None or on_fwhm.limit is not None):
         unmeasured.append((LimitedQuantity.IMAGE_QUALITY, "FWHM", _explain_missing_psf(signals)))
+    if features.is_spectrum and features.spectrum is None:
+        unmeasured.append((UnmeasuredCode.SPECTRUM, "Spectrum", "its pipeline measures stars"))
     if features.sources and features.sources.outliers:
         reason = "no other CCD shows such rings, trails or double images, so they are probably bleeds or blends"
         unmeasured.append(("outliers", f"Star shapes on {format_names(features.sources.outliers)}", reason))
@@ -186,7 +188,9 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
 
 def _explain_missing_psf(signals: Signals) -> str:
     if (features := signals.features).is_spectrum:
-        return SPECTRUM_REASON
+        return "this is a spectrum or an arc, not a star field"
+    if features.spectrum is not None:
+        return "the spectrum is missing, too faint or saturated"
     if (sources := features.sources) is None:
         if not features.electronics.has_details:
             return "there are no measurements of stars"

@@ -52,11 +52,12 @@ class UnmeasuredCode(StrEnum):
     PIXEL_SCALE = "pixel_scale"
     """The camera has none, so that all sizes are in pixels."""
 
+    SPECTRUM = "spectrum"
+    """The image is dispersed, but its pipeline measures stars."""
+
     EXPERIMENT = "experiment"
     """The exposure is a test, and needs no grade."""
 
-
-SPECTRUM_REASON = "this is a spectrum or an arc, not a star field"
 
 UNCHECKED: dict[str, str] = {UnmeasuredCode.TRANSPARENCY: "clouds", UnmeasuredCode.FOCUS: "focus"}
 """The unmeasured quantities that add a note such as "cloud not checked" to a good grade, with the name of each check."""

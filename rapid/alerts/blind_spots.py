@@ -6,7 +6,7 @@ Without a grade there is no alert on cloud or focus, so silence would pass for a
 from payloads.measured import FAILURE_PREFIX, as_finite_float
 from payloads.night.sun import NAUTICAL_TWILIGHT_DEG
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.verdict import SPECTRUM_REASON, Judgement, UnmeasuredCode
+from payloads.verdict.verdict import Judgement, UnmeasuredCode
 from rapid.stores.results.models import DetectorState, ExposureSummary
 
 GRADE, SPECTRUM = "(grade)", "(spectrum)"
@@ -35,9 +35,9 @@ def find_blind_spots(summary: ExposureSummary) -> dict[str, str]:
         return spots
     spots |= {GRADE: "", SPECTRUM: ""}
     is_experiment = any(entry.code == UnmeasuredCode.EXPERIMENT for entry in verdict.not_measured)
-    is_expected = is_experiment or verdict.is_in_sweep or summary.pipeline == "spectrum" or _is_mistyped_flat(summary)
+    is_expected = is_experiment or verdict.is_in_sweep or _is_mistyped_flat(summary)
     if verdict.judgement is Judgement.CANNOT_TELL and summary.n_finished and not is_expected:
-        is_spectrum = any(entry.why == SPECTRUM_REASON for entry in verdict.not_measured)
+        is_spectrum = any(entry.code == UnmeasuredCode.SPECTRUM for entry in verdict.not_measured)
         spots[SPECTRUM if is_spectrum else GRADE] = f"{verdict.reason} {_name_overrides(summary)}"
     return spots
 

@@ -353,7 +353,8 @@ class RecentExposures:
         hour_offsets = range(-TWILIGHT_HOURS, int(age / timedelta(hours=1)) + 1)
         was_dark = any(self._is_dark(newest.taken_at + timedelta(hours=hour)) for hour in hour_offsets)
         has_dawned = was_dark and not self._is_dark(newest.taken_at + age)
-        return (newest.is_sky or self._is_dark(newest.taken_at)) and not has_dawned
+        is_observing = newest.is_sky and newest.purpose is not Purpose.ENGINEERING  # A checkout by day has long pauses.
+        return (is_observing or self._is_dark(newest.taken_at)) and not has_dawned
 
     def _is_dark(self, moment: datetime) -> bool:
         site = {"latitude_deg": self._camera.latitude_deg, "longitude_deg": self._camera.longitude_deg}

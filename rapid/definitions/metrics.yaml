@@ -64,7 +64,7 @@ metrics:
   psf_fwhm_arcsec:
     title: FWHM
     decimals: 2
-    description: "Full width at half maximum of the stars, from their second moments."
+    description: "Full width at half maximum of the stars, from their second moments or from the width of a spectrum."
     column: true
     range: [0.5, 2.0]
     map: fwhm_map
@@ -195,7 +195,9 @@ metrics:
     description: "RMS image motion caused by the mount."
     of_exposure: true
     tile: {id: mount, is_optional: true}
-    rubintv: {image_quality: {name: Mount motion image degradation, digits: 3}}
+    rubintv:
+      image_quality: {name: Mount motion image degradation, digits: 3}
+      auxtel: {name: Mount motion image degradation, digits: 3, band: {ok_below: 0.25, bad_above: 0.4}}
     consdb: {whole_exposure: mount_motion_image_degradation}
   donut_diameter_px:
     title: Donut diameter
@@ -397,6 +399,7 @@ metrics:
   zero_point_field: {title: Fit of the zero point across the field, unit: "", of_exposure: true, description: "The surface fitted to the detectors' zero points."}
 
   # Mount
+  mount_timebase_error_s: {title: Mount timebase error, decimals: 2, of_exposure: true, tile: {id: mount, title: "unreliable, timebase error", is_secondary: true}, rubintv: {auxtel: {name: Mount timebase errors, digits: 2, band: {ok_below: 0}}}, description: "Largest error of the interval between the encoders' rows; absent if their times are right."}
   mount_motion_fwhm_arcsec: {title: FWHM from the mount, of_exposure: true, description: "Contribution of the mount's motion to the FWHM."}
   mount_motion_share_percent: {title: Mount's share of the PSF area, decimals: 1, of_exposure: true, description: "Fraction of the PSF area that the mount's motion causes."}
   mount_azimuth_rms_arcsec: {title: "Mount motion, azimuth", of_exposure: true, consdb: {whole_exposure: mount_jitter_rms_az}, description: "Motion of the azimuth about its demanded position (RMS)."}
@@ -458,8 +461,23 @@ metrics:
   guider_psf_std_arcsec: {title: "Guider FWHM, scatter", of_exposure: true, rubintv: {guiding: {name: PSF standard deviation}}, consdb: {whole: guider_psf_fwhm_standard_deviation}, description: "Scatter in FWHM, including the drift."}
   guider_psf_start_arcsec: {title: Guider FWHM at the start, decimals: 2, of_exposure: true, rubintv: {guiding: {name: PSF FWHM at start of image sequence}}, consdb: {whole: guider_psf_fwhm_start}, description: "FWHM of the guide stars at the first stamp, from a linear fit to all stamps."}
 
+  # The brightest star
+  brightest_x_px: {title: "Brightest star, x", decimals: 1, rubintv: {auxtel: {name: Star x, digits: 5}}, description: "Centroid of the brightest star, donut or zeroth order."}
+  brightest_y_px: {title: "Brightest star, y", decimals: 1, rubintv: {auxtel: {name: Star y, digits: 5}}, description: "Centroid of the brightest star, donut or zeroth order."}
+  brightest_peak_e: {title: "Brightest star, peak", decimals: 0, rubintv: {auxtel: {name: Star peak}}, description: "Highest pixel of the brightest star, above the sky."}
+
   # Spectra
-  spectrum_flux_max_*: {title: Largest flux of the spectrum, decimals: 0, description: "Maximum flux of a column along the trace."}
+  spectrum_rate_e_per_s:
+    title: Rate of the spectrum
+    decimals: 1
+    description: "Continuum per row in the brightest part of the first order."
+    tile: {id: spectrum, is_optional: true}
+    rubintv: {auxtel: {name: Spectrum rate}}
+  spectrum_peak_e: {title: Peak of the spectrum, decimals: 0, tile: {id: spectrum, title: peak, is_secondary: true}, rubintv: {auxtel: {name: Spectrum peak}}, description: "Highest pixels of the first order, above the sky."}
+  spectrum_saturated_fraction: {title: Saturated part of the spectrum, decimals: 2, description: "Fraction of the first order's rows that have a saturated pixel."}
+  spectrum_kurtosis: {title: Kurtosis of the trace, decimals: 2, description: "2 for a Gaussian profile across the dispersion, and less for a flat top."}
+  spectrum_star_ellipticity: {title: Ellipticity of the zeroth order, description: "From its pixels above a tenth of the peak."}
+  spectrum_flux_max_*: {title: Largest flux of the spectrum, decimals: 0, description: "Maximum flux of a row of the first order."}
   spectrum_background_*: {title: Background of the spectrum, decimals: 1, description: "Level beside the trace."}
   spectrum_snr: {title: Signal to noise of the spectrum, decimals: 1, description: "Signal-to-noise ratio of a column along the trace."}
   spectrum_trace_px: {title: Position of the trace, decimals: 1, description: "Position of the trace across the dispersion."}

@@ -88,6 +88,10 @@ def add_mosaics(
         add_product(summary, products, kind, "jpg", pyramid.picture)
         add_product(summary, products, f"{kind}_tiles", "zip", pyramid.tiles)
 
+    for result in detector_results:
+        if camera.has_close_ups and "monitor" in result.products:
+            summary.products["monitor"] = result.products["monitor"]
+
     draw("mosaic", FluxScale("e⁻", {}))
     if is_sky:
         exposure_time_s = summary.metadata.exposure_time_s

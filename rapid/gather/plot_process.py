@@ -4,6 +4,8 @@ It reads one task per line of JSON from standard input, and writes one response 
 contains the error and the process continues. It exits when its input is closed.
 """
 
+from payloads.close_ups.cutouts import Cutout
+from payloads.close_ups.plot import plot_brightest_star
 from rapid.base.runtime.process_start import begin_startup
 from rapid.definitions.exposure.names import short_name_exposure
 
@@ -157,10 +159,24 @@ class PlotMaker:
             yield "wavefront_donuts_plot", "png", plot_donuts(donuts, title=heading)
         if fwhms := self._read_aberration_fwhms(camera, summary):
             yield "wavefront_fwhm_map", "png", plot_map(camera, fwhms, title=title, label="FWHM from aberrations [″]")
-        if spectra := [result.products["spectrum"] for result in results if "spectrum" in result.products]:
-            yield "spectrum_plot", "png", plot_spectrum(json.loads(self._products.get(spectra[0])), title=title)
+        yield from self._plot_target(camera, results, title)
         for kind, extension, render in draw_guiding(camera, summary, results, self._products, title=title):
             yield kind, extension, render()
+
+    def _plot_target(
+        self, camera: Camera, results: Sequence[DetectorResult], title: str
+    ) -> Iterator[tuple[str, str, bytes]]:
+        """Yield the plots of the spectrum and of the brightest star."""
+        if result := next((result for result in results if "spectrum" in result.products), None):
+            table = json.loads(self._products.get(result.products["spectrum"]))
+            key = result.products.get("spectrum_cutout")
+            cutout = Cutout.from_bytes(self._products.get(key)) if key else None
+            yield "spectrum_plot", "png", plot_spectrum(table, title=title, cutout=cutout, metrics=result.metrics)
+
+        if result := next((result for result in results if "brightest_x_px" in result.metrics), None):
+            star = Cutout.from_bytes(self._products.get(result.products["brightest_star"]))
+            plot = plot_brightest_star(star, result.metrics, pixel_arcsec=camera.pixel_scale_arcsec, title=title)
+            yield "brightest_star_plot", "png", plot
 
     def _read_aberration_fwhms(self, camera: Camera, summary: ExposureSummary) -> dict[int, float]:
         """Return the FWHM that the wavefront predicts at each detector [arcsec], from our fit or from ``ts_wep``."""

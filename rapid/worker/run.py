@@ -21,6 +21,7 @@ from pathlib import Path
 from typing import Any
 
 import rapid
+from payloads.close_ups.measure import add_close_ups
 from payloads.plugin import Calibs, Frame, NoCalibs, Payload, SkySearch
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
@@ -347,6 +348,8 @@ class PipelineRunner:
             versions[payload.name] = payload.version
         if snapshot is not None:
             snapshot.remove_unchanged(frame)
+        elif frame.camera.has_close_ups and frame.detector.id == frame.camera.witness_detector and not pipeline.builds:
+            add_close_ups(frame)
         begin = time.perf_counter()
         checksum = self._compute_checksum(raw)
         timings["checksum_s"] = time.perf_counter() - begin

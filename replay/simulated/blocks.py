@@ -10,6 +10,7 @@ from rapid.documents import FiniteFrozenModel
 from replay.simulated.bleeds import Bleeds
 from replay.simulated.causes import NO_CAUSES, InjectedCauses
 from replay.simulated.scene import TargetKind
+from replay.simulated.standard_star import StandardStar
 
 CardText = Annotated[str, Field(pattern=r"^[ -&(-~]{0,60}$")]
 
@@ -79,6 +80,10 @@ class ScienceBlock(_Block):
         default=0.0, ge=0, le=1e5, description="Density of stars brighter than 16 mag. The sky's mean is 2150."
     )
     bleeds: Bleeds | None = Field(default=None, description="Let saturated stars bleed; `{}` gives the defaults.")
+    standard_star: StandardStar | None = Field(
+        default=None,
+        description="A bright target, as LATISS observes it. A filter named FILTER~GRATING disperses the field.",
+    )
     image_type: Literal["science", "acq", "engtest"] = Field(default="science", description="Type in the headers.")
     target: TargetKind | None = Field(
         default=None, description="An extended target at the centre, among bright stars; not under an ordinary sky."
@@ -105,6 +110,10 @@ class DonutBlock(_Block):
     """An intra- and an extra-focal image."""
 
     kind: Literal["donut_pair"]
+    standard_star: StandardStar | None = Field(
+        default=None,
+        description="A bright target, as LATISS observes it. A filter named FILTER~GRATING disperses the field.",
+    )
     defocus_mm: float = Field(default=1.5, gt=0, description="Defocus on either side [mm].")
     physical_filter: str = Field(description="Filter, as the camera names it.")
     exposure_time_s: float = Field(default=15.0, gt=0, description="Exposure time [s].")
@@ -162,6 +171,7 @@ def _make_sky_values(block: ScienceBlock | SweepBlock | DonutBlock, index: int) 
             "header_type": "OBJECT" if block.image_type == "science" else block.image_type.upper(),
             "sky_angle_deg": block.sky_angle_deg,
             "bright_stars_per_deg2": block.bright_stars_per_deg2,
+            "standard_star": block.standard_star,
             "bleeds": block.bleeds,
             "transparency": block.transparency,
             "zernikes_um": block.zernikes_um,
@@ -181,6 +191,7 @@ def _make_sky_values(block: ScienceBlock | SweepBlock | DonutBlock, index: int) 
     return {
         "image_type": ImageType.CWFS,
         "header_type": "CWFS",
+        "standard_star": block.standard_star,
         "defocus_mm": sign * block.defocus_mm,
         "focus_z_mm": sign * block.defocus_mm,
         "zernikes_um": block.zernikes_um,

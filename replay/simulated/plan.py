@@ -36,6 +36,7 @@ from replay.simulated.ordinary_sky import OrdinarySky, SkySimulator
 from replay.simulated.rubin_scripts import RUBIN_CAMERAS, ObservingScripts, predict_hexapod_mm
 from replay.simulated.scene import Scene, TargetKind, make_clear_scene, make_steady_scene
 from replay.simulated.sky_model import to_equatorial, to_horizontal
+from replay.simulated.standard_star import StandardStar
 from replay.simulated.star_image import Turbulence
 
 MAX_SEQ_NUM = 99_999
@@ -93,6 +94,7 @@ class PlannedExposure(FiniteFrozenModel):
     """The position of the hexapod to which ``focus_z_mm`` and ``best_focus_mm`` are relative."""
     bright_stars_per_deg2: float = Field(default=0.0, exclude_if=not_)
     bleeds: Bleeds | None = Field(default=None, exclude_if=not_)
+    standard_star: StandardStar | None = Field(default=None, exclude_if=not_)
     detectors: tuple[int, ...]
 
 

@@ -13,9 +13,12 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.focus.pairs import DEFOCUS_PER_FOCUSZ
 from rapid.definitions.camera.geometry import focal_plane_to_detector
 from rapid.definitions.camera.models import Camera, Detector
-from replay.simulated import extended_sources, kernels, real_sensors
+from rapid.definitions.exposure.dispersers import is_dispersed
+from rapid.definitions.exposure.header_values import HeaderValues
+from replay.simulated import extended_sources, kernels, real_sensors, standard_star
 from replay.simulated.as_built import vignette
 from replay.simulated.bleeds import add_bleeds, add_edge_bleed
 from replay.simulated.blurred_moffat_stars import add_blurred_moffat_stars
@@ -277,7 +280,13 @@ def _add_sources(
     flux = effective_time_s * 10 ** (0.4 * (ZERO_POINT - magnitude))
     fwhm, e1, e2 = compute_psf(exposure, detector, camera)
     fwhm_px = max(fwhm / pixel_arcsec, 1.2)
-    if exposure.defocus_mm:
+    if exposure.standard_star:
+        if not exposure.causes.wrong_field:
+            x = np.append(x, standard_star.POSITION[0] * detector.width)
+            y = np.append(y, standard_star.POSITION[1] * detector.height)
+            flux = np.append(flux, effective_time_s * exposure.standard_star.rate_e_s)
+        _add_target_field(image, StarTruth(x, y, flux, fwhm_px, 0.0, 0.0), exposure, camera, detector)
+    elif exposure.defocus_mm:
         template = donut_template(
             exposure.defocus_mm,
             max(fwhm_px / 2.355, 0.6),
@@ -319,6 +328,18 @@ def _add_sources(
         if traced_psf is not None:
             return StarTruth(x, y, flux, *measure_psf(traced_psf), image=traced_psf)
     return StarTruth(x=x, y=y, flux_e=flux, fwhm_px=fwhm_px, e1=e1, e2=e2)
+
+
+def _add_target_field(
+    image: NDArray[np.float32], stars: StarTruth, exposure: PlannedExposure, camera: Camera, detector: Detector
+) -> None:
+    """Add the field of a standard star. Its focus offsets are those of the secondary mirror, which magnifies them."""
+    offset_mm = exposure.focus_z_mm - exposure.best_focus_mm + exposure.causes.focus_offset_um / 1000.0
+    defocus_mm = offset_mm * DEFOCUS_PER_FOCUSZ.get(camera.name, 1.0)
+    psf = standard_star.make_psf(stars.fwhm_px, donut_radius_px(defocus_mm, camera.f_ratio, detector.pixel_mm))
+    has_grating = is_dispersed(HeaderValues({}), exposure.physical_filter)
+    add_stars = standard_star.add_spectra if has_grating else kernels.add_templates
+    add_stars(image, stars.x, stars.y, stars.flux_e, psf)
 
 
 def _choose_psf(

@@ -8,6 +8,7 @@ import pytest
 
 FIRST = (
     "tests/system/rapid/test_lsstcam_day.py",
+    "tests/system/rapid/test_auxtel_day.py",
     "tests/system/payloads",
     "tests/system/test_benchmarks.py",
     "tests/system/docs",

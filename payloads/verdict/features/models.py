@@ -36,6 +36,9 @@ SIMILAR_TIME_RATIO = 2.0
 SAME_FIELD_FRACTION = 0.4
 """Maximum offset between exposures of one field, as a fraction of its shorter side. Panels of a mosaic have more."""
 
+MAX_SATURATED_ROWS = 0.02
+"""Maximum fraction of a first order's rows with a saturated pixel."""
+
 MAX_ASYMMETRY = 0.055
 """Maximum `Psf.asymmetry` of ordinary stars. LSSTCam's have up to 0.04, and those that people reject 0.07 to 0.2."""
 
@@ -157,6 +160,30 @@ class Sources(StoredRecord):
         default=None, description="Whether the stars match the known ones; None if that could not be tested."
     )
     pointing_offset_arcsec: float | None = None
+
+
+class Spectrum(StoredRecord):
+    """The first order of the brightest slitless spectrum."""
+
+    across_px: float | None = Field(default=None, description="Position of the trace; None if there is none.")
+    along_px: float | None = Field(default=None, description="Position of the zeroth order along the dispersion.")
+    rate_e_s: Estimate | None = Field(default=None, description="Rate per row in the brightest part.")
+    saturated_fraction: float = 0.0
+
+    @property
+    def is_found(self) -> bool:
+        """Whether the image has a trace."""
+        return self.across_px is not None
+
+    @property
+    def is_saturated(self) -> bool:
+        """Whether more of it is saturated than a star or a hot pixel on the trace explains."""
+        return self.saturated_fraction > MAX_SATURATED_ROWS
+
+    def measure_distance_px(self, other: "Spectrum") -> float:
+        """Return the distance to another spectrum, along the axes on which both have a position."""
+        pairs = (self.across_px, other.across_px), (self.along_px, other.along_px)
+        return math.hypot(*(own - theirs for own, theirs in pairs if own is not None and theirs is not None))
 
 
 class FadedStars(StoredRecord):
@@ -437,6 +464,7 @@ class Features(StoredRecord):
     setup: ExposureSetup
     electronics: Electronics
     is_spectrum: bool = Field(default=False, description="Whether it is a spectrum or an arc, and not a star field.")
+    spectrum: Spectrum | None = Field(default=None, exclude_if=not_)
     sources: Sources | None = None
     psf: Psf | None = None
     photometry: Photometry | None = None

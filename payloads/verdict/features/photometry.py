@@ -126,7 +126,7 @@ def measure_against_references(
                 rows = comparison.compare_by_area(min_unchanged_flux=min_unchanged_flux)
             faded = None if is_vignetted else find_faded_stars(*comparison.compare_cores(dimming.value))
             error = math.hypot(dimming.error, VIGNETTING_ERROR_MAG * is_vignetted)
-            photometry = _tie_to_reference(Estimate(value=dimming.value, error=error), reference, setup, psf)
+            photometry = tie_to_reference(Estimate(value=dimming.value, error=error), reference, setup, psf)
             photometry = photometry.model_copy(update={"range_mag": _measure_extinction_range(rows), "faded": faded})
             n_known = len(comparison.reference_stars.measured)
             return FluxMeasurement(
@@ -139,7 +139,7 @@ def measure_against_references(
     n_known = max((len(item.reference_stars.measured) for item in same_field_comparisons), default=0)
     for comparison in same_field_comparisons:
         if (dimming := comparison.estimate_dimming_by_rank()) is not None:
-            return FluxMeasurement(rows, _tie_to_reference(dimming, comparison.reference, setup, psf), "", n_known)
+            return FluxMeasurement(rows, tie_to_reference(dimming, comparison.reference, setup, psf), "", n_known)
     is_wrong_field = setup.ra_deg is not None and any(
         item.is_conclusive and not item.reference.features.may_show_only_hits for item in same_field_comparisons
     )
@@ -170,7 +170,7 @@ def _has_other_vignetting(comparison: StarComparison, setup: ExposureSetup) -> b
     return lacks_flat and comparison.shift_arcsec > MAX_UNFLATTENED_SHIFT * setup.field_arcsec
 
 
-def _tie_to_reference(
+def tie_to_reference(
     dimming: Estimate, reference: ReferenceExposure, setup: ExposureSetup, psf: Psf | None
 ) -> Photometry:
     """Return the photometry in the reference's system, without the extinction of a clear sky."""

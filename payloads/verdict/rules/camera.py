@@ -21,6 +21,9 @@ def find_overexposure(signals: Signals) -> Finding | None:
     """Find that most pixels, or those of a part of the field, are saturated."""
     if (saturated := signals.features.electronics.saturated_fraction) > MAX_SATURATED_FRACTION:
         return Finding("field", [make_percentage("Saturated pixels", saturated)], {"fraction": saturated})
+    if (spectrum := signals.features.spectrum) and spectrum.is_saturated:
+        evidence = make_percentage("Saturated rows of the first order", spectrum.saturated_fraction)
+        return Finding("spectrum", [evidence], {"fraction": spectrum.saturated_fraction})
     return find_region(signals, RegionKind.SATURATED, "region")
 
 

@@ -71,8 +71,13 @@ def find_no_stars(signals: Signals) -> Finding | None:
     sources, counts, setup = signals.features.sources, signals.counts, signals.setup
     if sources is None or not (counts.is_starless and counts.has_enough_ccds):
         return None
-    if counts.are_stars_expected and signals.light.is_hidden_by_cloud:
+    is_spectrum = signals.features.spectrum is not None
+    if (counts.are_stars_expected or is_spectrum) and signals.light.is_hidden_by_cloud:
         return _count_stars(signals, "cloud")
+    if is_spectrum and sources.n_sources:
+        return Finding("faint_spectrum", [Evidence(what="First order", value="hardly above the noise")])
+    if is_spectrum:
+        return Finding("spectrum", [Evidence(what="First order", value="not found")])
     if counts.are_stars_expected:
         return _count_stars(signals, "shapeless" if counts.source_ratio >= MIN_SHAPELESS_SOURCE_RATIO else "empty")
     may_be_blank = setup.is_defocused or setup.image_type == "unknown"  # The latter may be a dark.
@@ -88,6 +93,11 @@ def find_pointing_error(signals: Signals) -> Finding | None:
     """Find stars that are not the known ones, or that are offset by a large fraction of the field."""
     if (sources := signals.features.sources) is None:
         return None
+    if sources.is_recognised is False and signals.features.spectrum:
+        distance = sources.pointing_offset_arcsec or 0.0
+        return Finding(
+            "spectrum", [make_evidence("Distance from the target", distance, unit="″")], {"offset": distance}
+        )
     if sources.is_recognised is False:
         # Without a catalogue, an unrecognised exposure starts a new photometric system.
         variant = "changed" if signals.features.photometry and not signals.light.has_catalogue else "unknown"

@@ -233,6 +233,7 @@ class CameraDefinition(FiniteFrozenModel):
     known_faults: tuple[KnownFault, ...] = Field(default=(), exclude_if=lambda faults: not faults)
     replace_imported_calibs: bool = Field(default=False, exclude_if=lambda replaces: not replaces)
     has_calibration_groups: bool = Field(default=False, exclude_if=lambda has_groups: not has_groups)
+    has_close_ups: bool = Field(default=False, exclude_if=lambda has_close_ups: not has_close_ups)
     apply_late_calibs: bool = Field(default=True, exclude_if=bool)
     purposes: tuple[PurposeRule, ...] = Field(default=(), exclude_if=lambda rules: not rules)
     ccd_types: dict[str, CcdType] = Field(min_length=1)

@@ -220,6 +220,11 @@ class Camera(FrozenModel):
         exclude_if=lambda replaces: not replaces,
         description="Whether a newer master that is built here replaces a calib that was imported from a Butler.",
     )
+    has_close_ups: bool = Field(
+        default=False,
+        exclude_if=lambda has_close_ups: not has_close_ups,
+        description="Whether the witness detector gets a monitor image, and a plot of its brightest star.",
+    )
     has_calibration_groups: bool = Field(
         default=False,
         exclude_if=lambda has_groups: not has_groups,

@@ -135,11 +135,14 @@ def filter_to_band(physical_filter: str | None) -> str | None:
     --------
     >>> filter_to_band("r_57"), filter_to_band("SDSSi_65mm~empty"), filter_to_band("ph_5"), filter_to_band(None)
     ('r', 'i', 'white', None)
+    >>> filter_to_band("empty~SDSSy_65mm"), filter_to_band("empty~holo4_003")
+    ('y', 'white')
     """
-    first = (physical_filter or "").split("~")[0]
-    if match := _BAND.fullmatch(first):
+    first, _, second = (physical_filter or "").partition("~")
+    is_open = bool(_NO_FILTER.fullmatch(first))
+    if match := _BAND.fullmatch(second if is_open else first):  # The grating wheel of LATISS holds a filter too.
         return match[1]
-    return "white" if _NO_FILTER.fullmatch(first) else None
+    return "white" if is_open else None
 
 
 class Translator:

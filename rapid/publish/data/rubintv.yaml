@@ -128,8 +128,8 @@ cameras:
         pictures: science
         night_report: true
         channels:
-          monitor: {products: [mosaic]}
-          imexam: {make: stars, image_types: []}
+          monitor: {products: [monitor, mosaic]}
+          imexam: {products: [brightest_star_plot], image_types: []}
           specexam: {products: [spectrum_plot], image_types: []}
           mount: {products: [mount_plot], image_types: []}
           movies: {make: movie}

@@ -38,7 +38,15 @@ from rapid.stores.retention.products import classify_product
 RECOVERY_AUTHOR = "rapid cleanup --recover"
 RESULT_NOTE = "Recovered from the product files, which lack the metrics of single detectors."
 CALIB_NOTE = "Recovered from its file, which lacks its verification and its end of validity."
-LATE_PRODUCT_PREFIXES = ("visit_summary", "psf_", "focus_sweep", "wavefront_fwhm_map", "spectrum_plot", "guider")
+LATE_PRODUCT_PREFIXES = (
+    "visit_summary",
+    "psf_",
+    "focus_sweep",
+    "wavefront_fwhm_map",
+    "spectrum_plot",
+    "brightest_star_plot",
+    "guider",
+)
 """Kinds of plots and tables that are added to a summary's row after its file is written, besides the maps of metrics."""
 
 

@@ -2,8 +2,6 @@
 
 import contextlib
 import json
-import shutil
-import signal
 from itertools import groupby
 from pathlib import Path
 
@@ -16,12 +14,12 @@ from rapid.stores.alerts.store import AlertStore
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.store import open_results
 from replay.simulated.plan import PACKAGED_PLANS, NightPlan
-from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
+from tests.support.fork_server import run_rapid
 from tests.support.observatory_calibs import certify_observatory_calibs
+from tests.support.running_day import TIMEOUT_S, run_system
 from tests.support.waiting import wait_until
 
 SUMMIT_VALUES = Path(__file__).parents[3] / "k8s/chart/values-summit.yaml"
-TIMEOUT_S = 1200
 
 pytestmark = pytest.mark.timeout(2 * TIMEOUT_S)
 
@@ -49,26 +47,16 @@ class Day:
         (self.folder / "plan.yaml").write_text(json.dumps(self.plan | {"camera": "LSSTCam.yaml"}))
         done = run_rapid("replay", "simulate", "plan.yaml", "--out", "simulated", cwd=self.folder, timeout=TIMEOUT_S)
         assert done.returncode == 0, done.stderr
-        (self.folder / "raws").mkdir()
-        log = self.folder / "up.log"
-        with log.open("w") as output:
-            command = [*RAPID, "up", "raws", "--port", "0", "--workers", "1", "--redis", ""]
-            system = ForkedProcess(command, cwd=self.folder, stdout=output, stderr=output)
-        try:
-            wait_until(lambda: "Ctrl-C" in log.read_text(), log.read_text)
-            with contextlib.closing(open_results(str(self.folder / "rapid-data/results.sqlite"))) as self.results:
-                if with_imported_calibs:
-                    self._import_calibs()
-                truths = [
-                    json.loads(path.read_text()) for path in sorted(self.folder.glob("simulated/truth/MC_*.json"))
-                ]
-                for _, step in groupby(truths, lambda truth: truth["sees_sky"] and truth["exposure_id"]):
-                    self._deliver(list(step))
-                yield
-        finally:
-            system.send_signal(signal.SIGINT)
-            system.wait(120)
-            shutil.rmtree(self.folder / "raws")
+        with (
+            run_system(self.folder),
+            contextlib.closing(open_results(str(self.folder / "rapid-data/results.sqlite"))) as self.results,
+        ):
+            if with_imported_calibs:
+                self._import_calibs()
+            truths = [json.loads(path.read_text()) for path in sorted(self.folder.glob("simulated/truth/MC_*.json"))]
+            for _, step in groupby(truths, lambda truth: truth["sees_sky"] and truth["exposure_id"]):
+                self._deliver(list(step))
+            yield
 
     def _import_calibs(self):
         camera = load_camera(str(self.folder / "LSSTCam.yaml"))

@@ -6,6 +6,7 @@ translator: latiss
 headers: {preset: rubin}
 adc_max: 262143
 has_calibration_groups: true
+has_close_ups: true
 apply_late_calibs: false
 plate_scale_arcsec_per_mm: 9.5695
 parity: 1  # with +y to the north, +x is to the east

@@ -5,8 +5,9 @@ import pytest
 from pydantic import ValidationError
 
 from payloads.plugin import Frame
-from payloads.spectrum.kernels import assign_wavelengths, extract_spectrum, find_trace, find_zero_order
+from payloads.spectrum.kernels import assign_wavelengths, extract_spectrum, find_zero_order
 from payloads.spectrum.payload import SpectrumQuickLook
+from payloads.spectrum.trace import find_trace
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.pipeline.store import choose_pipeline, default_pipeline_registry

@@ -5,6 +5,7 @@ import { productUrl } from "./picture.js";
 
 const TITLES = {
   focus_sweep: "Focus sweep", wavefront_plot: "Wavefront", wavefront_fwhm_map: "FWHM from aberrations", wavefront_donuts_plot: "Donuts and their fits",
+  spectrum_plot: "Spectrum", brightest_star_plot: "Brightest star", mount_plot: "Mount motion",
 };
 
 // The focal plane and the PSF panel draw these themselves. The files are linked among the processing details.

@@ -1,0 +1,116 @@
+"""Spectra are graded from their pixels, and against the earlier ones of their target."""
+
+from functools import cache
+
+import numpy as np
+import pytest
+
+from payloads.focal_plane.statistics import focal_plane_metrics
+from payloads.mask import SAT
+from payloads.spectrum.payload import SpectrumQuickLook
+from payloads.verdict.baselines import ExposureHistory
+from payloads.verdict.features.inputs import DetectorRow, ReferenceExposure
+from payloads.verdict.judge import choose_judge, judge_features
+from payloads.verdict.requirements import load_requirements
+from rapid.definitions.camera.store import load_camera
+from rapid.stores.results.models import DetectorState, DetectorStatus
+from replay.simulated.bleeds import spill_column
+from replay.simulated.standard_star import add_spectra, make_psf
+from tests.support.records import make_summary
+from tests.unit.payloads.spectrum.test_spectrum import make_frame
+
+CAMERA = load_camera("LATISS")
+FULL_WELL_E = 132_000
+
+
+def measure(seq_num, *, flux_e=2e7, fwhm_px=11.0, donut_px=0.0, x=300.0, hot_column_e=0.0):
+    image = np.random.default_rng(seq_num).normal(10, 8, (2000, 900)).astype(np.float32)
+    add_spectra(image, np.array([x]), np.array([150.0]), np.array([flux_e]), make_psf(fwhm_px, donut_px))
+    image[:, 700:703] += hot_column_e
+    for column in np.flatnonzero(image.max(axis=0) > FULL_WELL_E):
+        spill_column(image[:, column], FULL_WELL_E)
+
+    frame = make_frame(image)
+    frame.info = frame.info.model_copy(update={"exposure_time_s": 30.0})
+    frame.unit = "electron"
+    frame.mask = np.where(image > 0.99 * FULL_WELL_E, SAT, 0).astype(np.int32)
+    SpectrumQuickLook(SpectrumQuickLook.Config()).run(frame)
+    return frame.metrics
+
+
+def extract(seq_num, metrics, earlier=(), target="HD 1"):
+    fields = {
+        "pipeline": "spectrum",
+        "metrics": focal_plane_metrics({0: metrics}),
+        "info": {
+            "physical_filter": "empty~holo4_003",
+            "airmass": 1.1,
+            "exposure_time_s": 30.0,
+            "object_name": target,
+            "ra_deg": 265.7,
+            "dec_deg": -40.3,
+        },
+        "control": {},
+        "detectors": {0: DetectorStatus(state=DetectorState.FINISHED)},
+    }
+    summary = make_summary(seq_num).model_copy(update=fields)
+    references = [ReferenceExposure(features, (), {}) for features in earlier]
+    judge = choose_judge(summary, CAMERA)
+    return judge.extract(summary, CAMERA, [DetectorRow(0, metrics)], load_requirements(), references=references)
+
+
+@cache
+def observe_clear_spectra():
+    night = []
+    for seq_num in 1, 2, 3:
+        night.append(extract(seq_num, measure(seq_num), night))
+    return tuple(night)
+
+
+def list_causes(verdict):
+    return [f"{cause.kind.value}.{cause.variant}" for cause in verdict.causes if cause.is_significant]
+
+
+def judge_next(target="HD 1", **changes):
+    night = observe_clear_spectra()
+    return judge_features(extract(4, measure(4, **changes), night, target), ExposureHistory(tonight=night))
+
+
+@pytest.mark.parametrize(
+    ("changes", "cause"),
+    [
+        ({"flux_e": 1e7}, "clouds.thick"),
+        ({"fwhm_px": 26.0}, "blur.field"),
+        ({"donut_px": 25.0}, "focus.flatter"),
+        ({"flux_e": 1e6, "x": 600.0}, "wrong_field.spectrum"),
+        ({"flux_e": 0.0, "hot_column_e": 5000.0}, "no_stars.spectrum"),
+        ({"flux_e": 1.5e5, "target": "HD 2"}, "no_stars.faint_spectrum"),
+        ({"flux_e": 6e9, "target": "HD 2"}, "overexposed.spectrum"),
+    ],
+)
+def test_a_spoiled_spectrum_is_bad_for_one_reason(changes, cause):
+    verdict = judge_next(**changes)
+    assert verdict.judgement == "bad"
+    assert list_causes(verdict) == [cause]
+    assert verdict.advice
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [{"x": 600.0}, {"fwhm_px": 8.0}, {"hot_column_e": 5000.0}, {"target": "hd1"}],
+    ids=["moved", "sharper", "hot columns", "name spelled otherwise"],
+)
+def test_a_harmless_change_leaves_it_good(changes):
+    verdict = judge_next(**changes)
+    assert (verdict.judgement, list_causes(verdict), verdict.unchecked) == ("good", [], ())
+
+
+@pytest.mark.parametrize("flux_e", [1e6, 8e8], ids=["fainter", "zeroth order bleeds"])
+def test_the_first_spectrum_of_a_target_says_that_cloud_was_not_checked(flux_e):
+    verdict = judge_next(target="HD 2", flux_e=flux_e)
+    assert (verdict.judgement, verdict.unchecked) == ("good", ("clouds",))
+
+
+def test_a_result_without_a_rate_stays_ungraded():
+    features = extract(1, {"spectrum_found": True, "spectrum_trace_px": 300.0})
+    assert judge_features(features, ExposureHistory()).judgement == "cannot_tell"
