@@ -46,7 +46,7 @@ def judge_test_without_stars(features: Features, history: ExposureHistory) -> Ve
 
     sun_altitude_deg = features.background.sun_altitude_deg if features.background else None
     if features.setup.purpose is Purpose.ENGINEERING and (sun_altitude_deg or 0.0) > 0:
-        return judge_experiment("a test in daylight")
+        return judge_experiment("a test", "The sun is up")
     return None
 
 

@@ -11,7 +11,6 @@ from pathlib import Path
 
 import structlog
 
-from rapid.base.http.http_client import open_url
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import ConfigurationError
 from rapid.gather.seeing_table import parse_seeing_values
@@ -104,6 +103,8 @@ class SeeingMonitor:
 
     def _read_text(self) -> str:
         if self._is_url:
+            from rapid.base.http.http_client import open_url  # It would delay every start of `rapid judge`.
+
             headers = {"Accept": "text/csv, text/plain, */*;q=0.1"}
             response = open_url(self._location, headers, timeout_s=HTTP_TIMEOUT_S, max_bytes=MAX_BYTES)
             if not response.is_ok:

@@ -188,6 +188,15 @@ def test_the_rejects_are_listed_with_their_reasons_and_one_report_has_every_came
     assert re.findall(r'<img src="data:image/jpeg[^>]* alt="(.*?)"', page)[1:] == ["empty.fits"]
 
 
+def test_the_seeing_monitor_explains_wide_stars(night, tmp_path):
+    readings = [f"2026-11-20T21:{minute}:00,{1.5 if minute < 18 else 4.0}" for minute in range(10, 20, 2)]
+    (tmp_path / "dimm.csv").write_text("\n".join(["time,seeing", *readings]))
+    variables = {"RAPID_SEEING_MONITOR": str(tmp_path / "dimm.csv")}
+    rows = json.loads(run_judge(night.folder, "--json", *map(str, night.paths[-6:-1]), variables=variables).stdout)
+    assert rows[-1]["reason"].startswith("Seeing")
+    assert not night.rows["=blurred.fits"]["reason"].startswith("Seeing")
+
+
 def test_a_missing_path_gets_one_message_and_no_table(tmp_path):
     process = run_judge(tmp_path, "nope")
     assert (process.returncode, process.stdout, len(process.stderr.splitlines())) == (1, b"", 1)
