@@ -27,12 +27,13 @@ from rapid.board.dispatch.redis_operation import Command, RedisOperation, with_r
 from rapid.board.dispatch.verdicts import wait_for_verdict
 from rapid.board.requests.answers import AmpTest, AnalysisAnswer, CalibAnswer, ExposureAnswer, RedoAnswer, RequestAnswer
 from rapid.board.requests.commands import RequestCommands
+from rapid.board.requests.message import read_range
 from rapid.board.requests.models import RequestChange, RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.reading import read_spec
 from rapid.board.requests.selection import KINDS
 from rapid.board.requests.store import AsyncRequestQueue, RequestQueue
 from rapid.board.requests.time_span import LAST_HALF_HOUR
-from rapid.errors import NotFoundError, RapidError
+from rapid.errors import BadRequestError, NotFoundError, RapidError
 
 __all__ = [
     "AmpTest",
@@ -111,7 +112,7 @@ def make_spec(
     Parameters
     ----------
     exposures
-        An id, a range (``"2026112000012-2026112000020"``), or a list of them.
+        An id, a name (``"MC_O_20261120_000012"``), a range (``"2026112000012-2026112000020"``), or a list of them.
     group
         The GROUPID of the exposures' headers.
     next
@@ -167,6 +168,16 @@ def _extract_answer(record: RequestRecord, timeout_s: float) -> RequestAnswer:
     if record.state is not RequestState.DONE or record.answer is None:
         raise RequestNotDoneError(record)
     return record.answer
+
+
+def _read_exposure_id(exposure: int | str | None) -> int | None:
+    if not isinstance(exposure, str):
+        return exposure
+
+    exposure_id = read_range(exposure)
+    if not isinstance(exposure_id, int):
+        raise BadRequestError("exposure_id", f"{exposure[:60]!r} is neither the id nor the name of an exposure")
+    return exposure_id
 
 
 def get_user_name() -> str:
@@ -310,7 +321,7 @@ class _Client:
 
     @operation
     def next_verdict(
-        self, exposure_id: int | None = None, *, timeout_s: float = 600.0
+        self, exposure_id: int | str | None = None, *, timeout_s: float = 600.0
     ) -> RedisOperation[ExposureVerdict]:
         """Wait for the verdict (quality grade) on the next exposure, or on a given one, which may exist already.
 
@@ -322,6 +333,7 @@ class _Client:
         NoAnswerError
             Raised, as a `TimeoutError`, if there is none in time.
         """
+        exposure_id = _read_exposure_id(exposure_id)
         verdict = yield from with_retries(
             wait_for_verdict(self._request_commands.prefix, exposure_id, timeout_s=timeout_s), timeout_s
         )
@@ -331,7 +343,7 @@ class _Client:
 
     @operation
     def next_position(
-        self, exposure_id: int | None = None, *, timeout_s: float = 600.0
+        self, exposure_id: int | str | None = None, *, timeout_s: float = 600.0
     ) -> RedisOperation[MarkedPosition]:
         """Wait until an observer marks a position in an image, either of a given exposure or of any.
 
@@ -342,6 +354,7 @@ class _Client:
         NoAnswerError
             Raised, as a `TimeoutError`, if none is marked in time.
         """
+        exposure_id = _read_exposure_id(exposure_id)
         position = yield from wait_for_position(self._request_commands.prefix, exposure_id, timeout_s=timeout_s)
         if position is None:
             raise NoAnswerError(f"no position was marked within {timeout_s:g} s", exposure_id=exposure_id)

@@ -6,14 +6,14 @@ The messages of pydantic are written for programmers, and do not name the file.
 import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import Any, TypeVar, get_args
+from typing import Any, TypeVar
 
 import yaml
 from pydantic import BaseModel, ValidationError
 
-from rapid.base.text.known_names import suggest_names
 from rapid.base.text.pattern_words import describe_pattern
 from rapid.base.text.site_files import read_text, read_yaml
+from rapid.base.text.unknown_fields import describe_unknown_field
 from rapid.base.text.yaml_text import find_node_line
 from rapid.errors import ConfigurationError
 from rapid.redaction import redact_value
@@ -122,9 +122,7 @@ def describe_error(error: Mapping[str, Any], model: type[BaseModel] | None = Non
     if error_type in {"string_too_short", "too_short"} and error["ctx"]["min_length"] == 1:
         return "must not be empty"
     if error_type == "extra_forbidden":
-        return (
-            f"there is no such field{suggest_names(str(error['loc'][-1]), _list_fields_at(model, error['loc'][:-1]))}"
-        )
+        return describe_unknown_field(error["loc"], model)
     type_prefix, _, type_suffix = error_type.partition("_")
     if error_type == "string_pattern_mismatch":
         pattern, text = error["ctx"]["pattern"], str(input_value).strip().rstrip(".")
@@ -160,30 +158,3 @@ def find_line(path: Path, location: Sequence[int | str]) -> int | None:
     except (yaml.YAMLError, ConfigurationError, RecursionError):
         return None
     return find_node_line(node, location)
-
-
-def _list_fields_at(model: type[BaseModel] | None, location: Sequence[int | str]) -> list[str]:
-    """Return the field names of the nested model at a location within a model."""
-    models = [model] if model is not None else []
-    for part in location:
-        field_annotations = [
-            candidate.model_fields[part].annotation for candidate in models if part in candidate.model_fields
-        ]
-        models_with_this_tag = [
-            candidate
-            for candidate in models
-            if any(part in get_args(field.annotation) for field in candidate.model_fields.values())
-        ]
-        models = (
-            [inner_model for annotation in field_annotations for inner_model in _find_models(annotation)]
-            if field_annotations
-            else models_with_this_tag or models
-        )
-    return list(models[0].model_fields) if models else []
-
-
-def _find_models(annotation: Any) -> list[type[BaseModel]]:
-    """Return the models in an annotation like ``tuple[Threshold, ...] | None``."""
-    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
-        return [annotation]
-    return [model for argument in get_args(annotation) for model in _find_models(argument)]

@@ -7,9 +7,8 @@ from typing import Annotated, Any
 
 from pydantic import BeforeValidator, Field, model_validator
 
-from rapid.board.requests.message import ExposureId, RequestModel, read_range
+from rapid.board.requests.message import ExposureId, ImageTypeName, RequestModel, read_range
 from rapid.definitions.exposure.identifier_parsing import parse_day, parse_days
-from rapid.definitions.exposure.models import ImageType
 
 MAX_NIGHTS = 400
 """Maximum number of nights and ranges, about a season. A longer period should be split into several campaigns."""
@@ -94,7 +93,7 @@ class CampaignSelection(RequestModel):
     exclude: tuple[IdOrRange, ...] = Field(
         default=(), max_length=MAX_ITEMS, description="Leave out these ids and ranges."
     )
-    image_types: tuple[ImageType, ...] = Field(default=(), description="Only these image types; all if left out.")
+    image_types: tuple[ImageTypeName, ...] = Field(default=(), description="Only these image types; all if left out.")
     where: str = Field(
         default="",
         max_length=1000,

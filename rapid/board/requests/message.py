@@ -2,13 +2,16 @@
 
 from typing import Annotated, Any
 
-from pydantic import Field
+from pydantic import BeforeValidator, Field
 
+from rapid.board.requests.spellings import read_exposure_name, read_image_type
 from rapid.definitions.exposure.identifier_parsing import parse_range
 from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
+from rapid.definitions.exposure.models import ImageType
 from rapid.documents import FrozenModel
 
-ExposureId = Annotated[int, Field(gt=0, le=MAX_EXPOSURE_ID)]
+ExposureId = Annotated[int, Field(gt=0, le=MAX_EXPOSURE_ID), BeforeValidator(read_exposure_name)]
+ImageTypeName = Annotated[ImageType, BeforeValidator(read_image_type)]
 
 
 class RequestModel(FrozenModel):
@@ -31,7 +34,7 @@ def added_field(description: str) -> Any:
 
 
 def read_range(value: Any) -> Any:
-    """Parse ``first-last`` and ``first..last`` as a range, and digits as a number; return anything else unchanged.
+    """Parse ``first-last`` and ``first..last`` as a range, and digits or a name as an id; leave anything else unchanged.
 
     Examples
     --------
@@ -47,4 +50,4 @@ def read_range(value: Any) -> Any:
         text = value.strip()
         if text.isascii() and text.isdigit() and len(text) < 20:
             return int(text)
-    return value
+    return read_exposure_name(value)

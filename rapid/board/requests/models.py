@@ -19,6 +19,7 @@ from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.completion import OnMissing
 from rapid.board.requests.message import RequestModel, added_field
 from rapid.board.requests.selection import FIELDS_OF_KINDS, Selection
+from rapid.board.requests.spellings import read_work
 from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.models import NAME as PIPELINE_NAME
@@ -143,6 +144,11 @@ class RequestSpec(RequestModel):
         pattern=CLIENT_KEY_PATTERN,
         description="A second request with the same key returns the first one.",
     )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _read_spellings(cls, document: Any) -> Any:
+        return read_work(document)
 
     @model_validator(mode="after")
     def _check_consistency(self) -> "RequestSpec":

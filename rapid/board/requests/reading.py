@@ -10,6 +10,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from rapid.base.text.json_text import describe_json_error, load_json, reject_repeated_keys
+from rapid.base.text.unknown_fields import describe_unknown_field
 from rapid.board.requests.models import RequestSpec
 from rapid.errors import BadRequestError
 
@@ -82,11 +83,7 @@ def _convert_validation_error(error: ValidationError) -> BadRequestError:
     reason = deepest_error["msg"].removeprefix("Value error, ")
     value = deepest_error.get("input")
     if deepest_error["type"] == "extra_forbidden":
-        from rapid.base.text.validation_errors import (
-            describe_error,  # deferred, because it loads YAML
-        )
-
-        return BadRequestError(".".join(path)[:200], describe_error(dict(deepest_error), RequestSpec))
+        return BadRequestError(".".join(path)[:200], describe_unknown_field(deepest_error["loc"], RequestSpec))
     # Validators that check several fields put the field's name at the start of the message: "run: prompt is ...".
     field, colon, reason_without_field = reason.partition(": ")
     if deepest_error["type"] == "value_error" and colon and field.replace(".", "").replace("_", "").isalnum():

@@ -9,10 +9,9 @@ from pydantic import BeforeValidator, Field, model_validator
 
 from rapid.board.requests.calib_actions import MAX_CALIBS, CalibAction
 from rapid.board.requests.campaigns import CampaignSelection, IdRange
-from rapid.board.requests.message import ExposureId, RequestModel, added_field, read_range
+from rapid.board.requests.message import ExposureId, ImageTypeName, RequestModel, added_field, read_range
 from rapid.board.requests.time_span import TimeSpan
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
-from rapid.definitions.exposure.models import ImageType
 
 MAX_EXPOSURES = 1000
 """Maximum number of exposures in a request, enough for a long night."""
@@ -37,7 +36,7 @@ class NextExposures(RequestModel):
     """The next exposures after the acceptance of the request."""
 
     n: int = Field(ge=1, le=MAX_EXPOSURES)
-    image_type: ImageType | None = Field(default=None, description="Any image type if left out.")
+    image_type: ImageTypeName | None = Field(default=None, description="Any image type if left out.")
 
 
 class GroupExposures(RequestModel):
@@ -50,7 +49,7 @@ class GroupExposures(RequestModel):
         le=MAX_EXPOSURES,
         description="Number of exposures; if left out, MAXINDEX of the headers if that is above 1.",
     )
-    image_type: ImageType | None = Field(default=None, description="Only this image type.")
+    image_type: ImageTypeName | None = Field(default=None, description="Only this image type.")
     quiet_s: float = Field(
         default=60.0,
         gt=0,

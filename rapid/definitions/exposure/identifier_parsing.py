@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.plurals import pluralize
-from rapid.definitions.exposure.ids import exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_for, exposure_id_to_day_obs
 
 if TYPE_CHECKING:
     from rapid.definitions.camera.models import Camera, Detector
@@ -20,6 +20,9 @@ _DAY = re.compile(r"(\d{4})-?(\d{2})-?(\d{2})")
 _RANGE = re.compile(r"(\d{1,19})\s*(?:-|\.\.)\s*(?:\.\.\.)?(\d{1,19})")
 _DAY_RANGE = re.compile(r"(\d{4}-?\d\d-?\d\d)\s*(?:-|\.\.)\s*(?:\.\.\.)?(\d{4}-?\d\d-?\d\d|\d\d)")
 _NUMBER_RANGE = re.compile(r"(\d{1,6})\s*(?:\.\.|-)\s*(\d{1,6})")
+
+EXPOSURE_NAME = re.compile(r"[A-Z]{2}_([A-Z])_(\d{8})_(\d{5,6})(?!\d)(?:[_.][\w.]*)?", re.ASCII)
+"""The name of an exposure or of one of its raws, such as MC_O_20261120_000012."""
 
 ID_DIGITS = 13
 """Digits of an exposure id: eight for the day, five for the number within the night."""
@@ -85,6 +88,20 @@ def check_exposure_id(exposure_id: int) -> int:
     return exposure_id
 
 
+def parse_exposure_name(text: str) -> int | None:
+    """Return the id of an exposure that is named as the observatory names it; None for other text.
+
+    Examples
+    --------
+    >>> parse_exposure_name("CC_O_20260614_000001"), parse_exposure_name("CC_S_20240321_000720_R22_S11.fits")
+    (2026061400001, 7024032100720)
+    """
+    match = EXPOSURE_NAME.fullmatch(text.strip())
+    if match is None or int(match[3]) >= N_SEQ_NUMS:
+        return None
+    return exposure_id_for(match[1], int(match[2]), int(match[3]))
+
+
 def parse_range(text: str) -> tuple[int, int] | None:
     """Return first and last number of a range; None for other text. The end may have only its last digits.
 
@@ -109,7 +126,7 @@ def parse_exposures(text: str) -> tuple[int, int]:
     >>> parse_exposures("2026112000012"), parse_exposures("2026112000012-15")
     ((2026112000012, 2026112000012), (2026112000012, 2026112000015))
     """
-    stripped = text.strip()
+    stripped = str(parse_exposure_name(text) or text).strip()
     is_id = stripped.isascii() and stripped.isdigit() and len(stripped) < 20
     id_range = (int(stripped), int(stripped)) if is_id else parse_range(stripped)
     if id_range is None:

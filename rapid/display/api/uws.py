@@ -27,6 +27,7 @@ from rapid.board.requests.errors import QueueFullError, to_request_fault
 from rapid.board.requests.models import REQUEST_ID_PATTERN, RequestFault, RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.query import read_data_query
 from rapid.board.requests.reading import read_json, read_spec
+from rapid.board.requests.spellings import find_build
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.pipeline.models import LAST_PAYLOAD_KEY, PIPELINE_CONFIG_KEY, Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -62,7 +63,6 @@ OVERFLOW_ID = re.compile(r"no-room-([0-9]{13})")
 """Id of a job that was refused because too many requests wait. It is not stored; its response is derived from the id."""
 
 _OPTION = re.compile(r"([A-Za-z_]\w*):([A-Za-z_][\w.]*)=(.*)", re.DOTALL)
-_CALIB_PIPELINE_NAME = re.compile(r"cp(Bias|Dark|Flat|Ptc|Linearizer|Crosstalk|Defects)")
 _GAINS_PART_NAME = re.compile(r"(?:cpPtc|gen|cp)?Gains?FromFlatPairs", re.IGNORECASE)
 """The names that Rubin's pipelines have used for the part of cpPtc (photon transfer curve) that only measures gains."""
 
@@ -157,11 +157,11 @@ def _translate_pipeline(name: str, parts: list[str], registry: PipelineRegistry)
     BadRequestError
         Raised for an unknown part, because something other than what was asked for would run.
     """
-    if kind := _CALIB_PIPELINE_NAME.fullmatch(name):
+    if build := find_build(name):
         if parts and all(_GAINS_PART_NAME.fullmatch(part) for part in parts):
             return {"combine": "build_gains"}
         valid_parts = [name]
-        fields: dict[str, Any] = {"combine": f"build_{kind.group(1).lower().replace('linearizer', 'linearity')}"}
+        fields: dict[str, Any] = {"combine": build}
     elif (pipeline := _find_pipeline(name, registry)) is not None:
         steps = [step.payload for step in pipeline.steps]
         valid_parts, fields = [name, *steps], {"pipeline": pipeline.name}

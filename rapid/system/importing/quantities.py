@@ -15,8 +15,7 @@ from typing import Any, NamedTuple
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.site_files import normalize_column, split_unit
 from rapid.definitions.exposure.header_values import mjd_to_datetime, parse_iso_datetime
-from rapid.definitions.exposure.identifier_parsing import parse_day
-from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_for
+from rapid.definitions.exposure.identifier_parsing import parse_day, parse_exposure_name
 from rapid.definitions.exposure.times import tai_offset_s
 from rapid.definitions.metrics import metric_catalogue, metric_table
 from rapid.errors import ConfigurationError
@@ -53,8 +52,6 @@ _HALF_DAY_TIME = re.compile(r"(\d\d?)(:[\d:.]+)\s?([ap])\.?m\.?$", re.IGNORECASE
 _NAME_WITH_SCALE = re.compile(r"\b(utc?|gmt|tai|[mhb]?jd)\b|^obs start$|^exp midpt$", re.IGNORECASE)
 _UNIT_IN_NAME = re.compile(r"[_ ](ms|min|minutes|arcsec|arcmin|px|rad|utc|tai)$", re.IGNORECASE)
 _NUMBER_AND_UNIT = re.compile(r"([-+]?(?:\d*\.\d+|\d+,\d\d?|\d+))\s?(\D{1,20})")
-EXPOSURE_NAME = re.compile(r"[A-Z]{2}_([A-Z])_(\d{8})_(\d{5,6})(?!\d)(?:[_.][\w.]*)?", re.ASCII)
-"""The name of an exposure or of one of its raws, such as MC_O_20261120_000012."""
 _GROUPED_INTEGER = re.compile(r"\d{1,3}([,. ]\d{3}){2,}")
 
 
@@ -93,8 +90,8 @@ def read_integer(cell: object) -> int:
 
 def read_visit(cell: object) -> int:
     """Return the id of a visit from the id itself or from the exposure's name."""
-    if isinstance(cell, str) and (match := EXPOSURE_NAME.fullmatch(cell)) and int(match[3]) < N_SEQ_NUMS:
-        return exposure_id_for(match[1], int(match[2]), int(match[3]))
+    if isinstance(cell, str) and (exposure_id := parse_exposure_name(cell)):
+        return exposure_id
     return read_integer(cell)
 
 

@@ -6,11 +6,11 @@ from pathlib import Path
 
 from rapid.base.text.pasted_text import normalize_text
 from rapid.base.text.site_files import read_text
-from rapid.definitions.exposure.identifier_parsing import check_exposure_id, parse_exposures
+from rapid.definitions.exposure.identifier_parsing import EXPOSURE_NAME, check_exposure_id, parse_exposures
 from rapid.definitions.exposure.ids import first_id_of_series
 from rapid.errors import ConfigurationError
 from rapid.system.importing.files import PARQUET_SUFFIXES, open_table
-from rapid.system.importing.quantities import EXPOSURE_NAME, read_visit
+from rapid.system.importing.quantities import read_visit
 
 ID_COLUMNS = ("exposure", "visit", "visit_id", "exposure_id", "obs_id", "exposure_name")
 COMMENT_COLUMNS = ("comment", "reason")

@@ -2,13 +2,20 @@
 
 import contextlib
 import itertools
+import re
 import runpy
+import shutil
+import subprocess
+import sys
 import tomllib
 from collections.abc import Iterator
 from functools import partial
+from importlib.metadata import distribution
+from pathlib import Path
 
 import numpy as np
 import pytest
+from packaging.requirements import Requirement
 
 from rapid.client import RapidClient
 from rapid.definitions.exposure.models import ImageType
@@ -19,7 +26,9 @@ from replay.simulated.plan import make_plan
 from replay.simulated.recording_of_plan import recording_of_plan
 from tests.compatibility.installation import Installation, open_installation
 from tests.support.paths import ROOT
+from tests.support.waiting import TIMEOUT_S
 from tests.system.docs.pages import read_blocks
+from tests.system.examples.conftest import install
 
 pytestmark = pytest.mark.slow("starts all roles, and builds master biases")
 
@@ -53,7 +62,7 @@ def site(tmp_path_factory) -> Iterator[Installation]:
         yield site
 
 
-def take_bias(site: Installation, *, leak_e: float = 0.0) -> None:
+def take_bias(site: Installation, *, leak_e: float = 0.0) -> str:
     plan = {
         "camera": CAMERA,
         "day_obs": 20261120,
@@ -67,6 +76,7 @@ def take_bias(site: Installation, *, leak_e: float = 0.0) -> None:
     for detector in DETECTORS:
         raw = RawRegenerator(night).raw(exposure_id, detector)
         DirectoryTarget(site.folder / "raws").put(raw.key, raw.data)
+    return exposure.obs_id
 
 
 @pytest.mark.parametrize("page", ["requests.md", "reference/requests.md"], ids=["client", "redis-py"])
@@ -80,6 +90,65 @@ def test_a_script_gets_its_master_bias_and_stops_at_a_light_leak(site, page, tmp
         assert tuple(make_master_bias(*connection, partial(take_bias, site))) == DETECTORS
         with pytest.raises(RuntimeError, match=r"The bias has failed.*R22_S11"):
             make_master_bias(*connection, partial(take_bias, site, leak_e=5000.0), n=3)
+
+
+def link_package(requirement: Requirement, target: Path) -> None:
+    """Link an installed package and its dependencies into a folder."""
+    package = distribution(requirement.name)
+    for name in {file.parts[0] for file in package.files} - {"..", "__pycache__"}:
+        if not (target / name).exists():
+            (target / name).symlink_to(package.locate_file(name))
+
+    for dependency in map(Requirement, package.requires or ()):
+        if dependency.marker is None or dependency.marker.evaluate({"extra": ""}):
+            link_package(dependency, target)
+
+
+def install_only_the_client(folder: Path) -> Path:
+    """Return a folder with this project, and with only those packages that the manual names for its client."""
+    source = folder / "source/project"
+    for name in ("rapid", "payloads", "replay"):
+        shutil.copytree(ROOT / name, source / name, ignore=shutil.ignore_patterns("__pycache__"))
+    for name in ("pyproject.toml", "README.md", "LICENSE"):
+        shutil.copy(ROOT / name, source)
+    install(source, folder / "packages", folder)
+
+    dependencies = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]["dependencies"]
+    for requirement in re.findall("'(.+?)'", read_example("howto/install.md", "--no-deps")):
+        assert requirement in dependencies
+        link_package(Requirement(requirement), folder / "packages")
+    return folder / "packages"
+
+
+VERIFYING_PROGRAM = """
+import asyncio, importlib.util, sys
+from rapid.client import RapidClient
+
+assert importlib.util.find_spec("numpy") is None
+url, camera, good, leaking = sys.argv[1:]
+with RapidClient(url, camera) as client:
+    print(client.next_verdict(leaking).judgement)
+    try:
+        client.request(exposure=good)
+    except Exception as error:
+        print(type(error).__name__)
+asyncio.run(verify_biases(url, camera, [good]))
+print("passed")
+asyncio.run(verify_biases(url, camera, [good, leaking]))
+"""
+
+
+def test_a_script_verifies_biases_with_only_redis_and_pydantic(site, tmp_path, monkeypatch):
+    monkeypatch.setenv("RAPID_CAMERA_PATH", site.environment["RAPID_CAMERA_PATH"])
+    names = [take_bias(site), take_bias(site, leak_e=5000.0)]
+    program = read_example("requests.md", "def verify_biases") + VERIFYING_PROGRAM
+
+    command = [sys.executable, "-ES", "-c", program, site.environment["RAPID_REDIS_URL"], CAMERA, *names]
+    packages = install_only_the_client(tmp_path)
+    result = subprocess.run(command, cwd=packages, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+
+    assert result.stdout.split() == ["bad", "BadRequestError", "passed"], result.stderr
+    assert f"RuntimeError: 20261120{names[1][-5:]}: " in result.stderr
 
 
 def test_the_focal_plane_step_adds_its_metric(site, monkeypatch):
