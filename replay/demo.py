@@ -260,7 +260,8 @@ class Demo:
             move_um = 1000 * (round(best_mm, 2) - self.plan.best_focus_mm)
             action = f"set the focuser to {best_mm:.2f} mm"
         elif (offset_um := as_finite_float(metrics.get("star_focus_offset_um"))) is not None:
-            move_um, action = -offset_um, f"moved the hexapod by {-offset_um:+.0f} µm".replace("-", "−")
+            move_um = -round(offset_um)
+            action = f"moved the hexapod by {move_um:+.0f} µm".replace("-", "−")
         else:
             move_um, action = 0.0, "could not correct the focus, because it was not measured"
         self.console.print(f"{'':21}The observer {action}.", style="cyan")
@@ -345,6 +346,7 @@ class Demo:
         self.console.print(
             f"Simulating {len(exposures)} exposures of {camera} ({ccds}) in {self.folder}.", markup=False
         )
+        self.console.print("Exposures have simulated times. Alerts and log entries have those of this computer.")
         with contextlib.ExitStack() as stack, contextlib.suppress(KeyboardInterrupt):
             stack.callback(self.supervisor.stop)
             stack.callback(self.simulator.close)

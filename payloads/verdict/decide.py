@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from datetime import datetime
 
-from payloads.verdict.causes import CauseKind
+from payloads.verdict.causes import SHAPE_GROUPS, CauseGroup, CauseKind
 from payloads.verdict.grades import Judgement, LimitedQuantity, find_worst
 from payloads.verdict.limits import make_check, measure_miss_factor
 from payloads.verdict.models import Cause
@@ -208,6 +208,26 @@ def _reset_seeing(cause: Cause) -> Cause:
     if cause.kind is CauseKind.ATMOSPHERE:
         return cause.model_copy(update={"is_significant": False})
     return cause
+
+
+def list_warnings(verdict: Verdict) -> list[Cause]:
+    """Return the notes on a Good exposure that only serve to have the stars' shape or the sky corrected in time."""
+    if verdict.judgement is not Judgement.GOOD:
+        return []
+    groups = {*SHAPE_GROUPS, CauseGroup.SKY_BACKGROUND}
+    return [cause for cause in verdict.causes_to_correct if cause.is_actionable and cause.kind.spec.group in groups]
+
+
+def drop_late_warnings(verdict: Verdict, live: Verdict) -> Verdict:
+    """Return a verdict with hindsight without those `list_warnings` that nobody could have been given in time."""
+    timely = {cause.kind for cause in live.causes_to_correct}
+    late = [cause for cause in list_warnings(verdict) if cause.kind not in timely]
+    if not late:
+        return verdict
+
+    causes = [cause for cause in verdict.causes if cause not in late]
+    causes += [cause.model_copy(update={"is_significant": False}) for cause in late]
+    return decide_verdict(verdict.checks, causes, not_measured=verdict.not_measured)
 
 
 def add_cause_start_time(

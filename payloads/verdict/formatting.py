@@ -1,9 +1,12 @@
 """Format numbers and names for the sentences of a verdict."""
 
 import math
+import re
 from collections.abc import Sequence
 
 MAX_NAMES_SHOWN = 3
+
+_NUMBERED_AMPLIFIER = re.compile(r"(?P<detector>\S+) (?P<prefix>\D*)(?P<number>\d+)")
 
 
 def format_size(value: float, unit: str, *, further_digits: int = 0) -> str:
@@ -45,16 +48,52 @@ def format_ratio(ratio: float) -> str:
     return f"{ratio:.0f}" if ratio >= 9.95 else f"{ratio:.1f}"
 
 
-def format_names(names: Sequence[str]) -> str:
-    """Return the first few names of a list.
+def format_names(names: Sequence[str], *, limit: int | None = MAX_NAMES_SHOWN) -> str:
+    """Return the first few names of a list, or all without a ``limit``. Successive amplifiers of a CCD form one range.
 
     Examples
     --------
     >>> format_names(["A", "B", "C", "D", "E"])
     'A, B, C and 2 more'
+    >>> format_names([f"R22_S12 C0{number}" for number in (7, 6, 5, 4, 3, 2, 1, 0)])
+    'R22_S12 C00–C07'
+    >>> format_names(["S1 C10", "S1 C07", "S1 C11", "S2 C12", "S3 C00", "S3 C01"])
+    'S1 C10–C11, S1 C07, S2 C12 and 2 more'
     """
-    omitted_suffix = f" and {len(names) - MAX_NAMES_SHOWN} more" if len(names) > MAX_NAMES_SHOWN else ""
-    return ", ".join(names[:MAX_NAMES_SHOWN]) + omitted_suffix
+    runs = _find_runs(names)
+    shown = runs[:limit]
+    text = ", ".join(map(_format_run, shown))
+
+    n_omitted = sum(map(len, runs[len(shown) :]))
+    return f"{text} and {n_omitted} more" if n_omitted else text
+
+
+def _find_runs(names: Sequence[str]) -> list[list[str]]:
+    """Return the runs of successive amplifiers, in the order in which they first appear. Any other name is alone."""
+    positions = {name: position for position, name in enumerate(names)}
+    successors = {name: _name_next_amplifier(name) for name in names}
+
+    runs = []
+    for first in successors.keys() - successors.values():
+        run = [first]
+        while (successor := successors[run[-1]]) in successors:
+            run.append(successor)
+        runs.append(run)
+    return sorted(runs, key=lambda run: min(positions[name] for name in run))
+
+
+def _name_next_amplifier(name: str) -> str | None:
+    match = _NUMBERED_AMPLIFIER.fullmatch(name)
+    if match is None:
+        return None
+    number = str(int(match["number"]) + 1).zfill(len(match["number"]))
+    return f"{match['detector']} {match['prefix']}{number}"
+
+
+def _format_run(run: Sequence[str]) -> str:
+    if len(run) == 1:
+        return run[0]
+    return f"{run[0]}–{run[-1].partition(' ')[2]}"
 
 
 def axis_ratio(ellipticity: float) -> float:

@@ -78,6 +78,17 @@ def describe_since(since: datetime) -> str:
     return f" Since {since:%H:%M} UTC."
 
 
+def recall_advice(description: str, advice: str) -> str:
+    """Return a description with advice that must no longer be followed.
+
+    Examples
+    --------
+    >>> recall_advice("Bad.", "Run a focus sweep.")
+    'Bad. The advice at the time was “Run a focus sweep.”'
+    """
+    return f"{description} The advice at the time was “{advice}”" if advice else description
+
+
 class Check(FrozenModel):
     """One measured quantity and its requirement."""
 
@@ -227,6 +238,18 @@ class Verdict(FrozenModel):
     def describe_further(self, cause: Cause) -> str:
         """Return the line for one of `further_causes`, with its action unless the verdict already gives that."""
         return f"Also: {capitalise(cause.text)}. {'' if cause.advice == self.advice else cause.advice}".strip()
+
+    @property
+    def all_advice(self) -> str:
+        """The actions for all reported causes, each of them once."""
+        actions = dict.fromkeys([self.advice, *(cause.advice for cause in self.further_causes)])
+        return " ".join(filter(None, actions))
+
+    @property
+    def description(self) -> str:
+        """The verdict in one line without any action, which stays true after the next exposure."""
+        further = (f"Also: {capitalise(cause.text)}." for cause in self.further_causes)
+        return " ".join(filter(None, (f"{self.word}.", capitalise(self.reason), *further)))
 
     @property
     def text(self) -> str:

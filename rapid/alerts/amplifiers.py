@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from payloads.verdict.formatting import format_names
 from rapid.alerts.exposures import AlertExposure
 from rapid.definitions.camera.models import Camera
 from rapid.stores.alerts.models import Reading
@@ -89,8 +90,7 @@ class DeadAmplifiers:
         readings = {}
         for exposure_id, started_at in self._started_at.items():
             amp_names = self.list_names(exposure_id)
-            suffix = f" and {len(amp_names) - MAX_NAMES_SHOWN} more" if len(amp_names) > MAX_NAMES_SHOWN else ""
-            detail = ", ".join(amp_names[:MAX_NAMES_SHOWN]) + suffix
+            detail = format_names(amp_names, limit=MAX_NAMES_SHOWN)
             readings[str(exposure_id)] = Reading(
                 at=started_at, value=len(amp_names), exposure_id=exposure_id, detail=detail
             )

@@ -8,9 +8,10 @@ so a night gives the same episodes at any speed of processing.
 import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
-from itertools import groupby
+from itertools import groupby, takewhile
 from typing import Any, NamedTuple
 
+from payloads.verdict.verdict import recall_advice
 from rapid.alerts.episodes import Episode, find_unresolved
 from rapid.alerts.exposures import AlertExposure
 from rapid.alerts.formula import evaluate
@@ -193,7 +194,9 @@ class RuleEngine:
             rule, self._rule_time(rule, now)
         ):
             readings = self._readings[rule.name].get(problem.subject) or problem.readings
-            episode.problem = problem.model_copy(update={"is_recovering": True, "readings": tuple(readings)})
+            episode.problem = problem.as_history().model_copy(
+                update={"is_recovering": True, "readings": tuple(readings)}
+            )
             return
         episode.is_firing, self.resolutions[problem.key] = False, resolution
         if resolution is Resolution.CORRECTED:
@@ -252,6 +255,7 @@ class RuleEngine:
         episode = self._episodes.get(problem.key)
         has_notified = episode is not None and episode.is_firing and episode.problem.severity is not Severity.NONE
         if not exposure.is_current and not has_notified:
+            problem = problem.as_history()
             return problem.model_copy(update={"severity": Severity.NONE, "text": f"{problem.text} {OLD_DATA_NOTE}"})
         return problem.model_copy(update={"is_provisional": exposure.is_provisional})
 
@@ -359,18 +363,33 @@ def _make_problem(
         state = "has a new message" if rule.kafka and not rule.kafka.field else f"is {placeholders['value']}"
         exposure_phrase = f" in {placeholders['exposure']}" if newest.exposure_id else ""
         sentence = f"{rule.name.replace('_', ' ').capitalize()}: {rule.quantity} {state}{exposure_phrase}."
-    return AlertCondition(
+
+    is_recovering = rule.is_clear(unresolved_readings[-1].value)
+    advice = exposure.advice if exposure and rule.formula and "{detail}" in rule.message else ""
+    if advice and exposure and not is_recovering and _is_superseded(exposure, exposures):
+        sentence = recall_advice(sentence, advice)
+        advice = ""
+    action = f"{advice} {rule.action}".strip()
+
+    problem = AlertCondition(
         key=rule.make_key(subject),
         rule=rule.name,
         subject=subject,
         severity=rule.severity,
-        text=f"{sentence} {rule.action}".strip(),
+        text=f"{sentence} Action: {action}" if advice else f"{sentence} {action}".strip(),
         exposure_id=newest.exposure_id,
         exposures=tuple(reading.exposure_id for reading in problem_readings if reading.exposure_id),
         quantity=rule.quantity,
         limits=rule.limits,
         readings=tuple(readings),
-        action=rule.action,
+        action=action,
         last_met_at=newest.at if rule.episode_gap_s else None,
-        is_recovering=rule.is_clear(unresolved_readings[-1].value),
+        is_recovering=is_recovering,
     )
+    return problem.as_history() if is_recovering else problem
+
+
+def _is_superseded(exposure: AlertExposure, exposures: Mapping[int | None, AlertExposure]) -> bool:
+    """Return whether the advice on an exposure of the sky is outdated, because a later one has its final verdict."""
+    later = takewhile(lambda other: other is not exposure, reversed(list(exposures.values())))
+    return exposure.is_sky and any(other.is_sky and other.verdict_text and not other.is_provisional for other in later)

@@ -50,6 +50,8 @@ class AlertExposure:
         The head's record of its arrival, if there is one.
     is_master
         Whether these are the values of a master calib that was built from this exposure and those before it.
+    verdict_text, advice
+        Its verdict without the actions, and those actions.
     merge_priority
         Whether it has a verdict, and its number of detectors. If several pipelines report the same metric, the value
         with the highest priority is used.
@@ -75,6 +77,7 @@ class AlertExposure:
     merge_priority: tuple[bool, int]
     values: dict[str, Any] = field(repr=False)
     stamp: ArrivalStamp | None = None
+    advice: str = ""
     is_current: bool = True
     is_provisional: bool = False
     cause_group: str | None = ""
@@ -112,7 +115,8 @@ class AlertExposure:
             taken_at=stamp.observed_at if stamp else header_end or summarised_at,
             stamp=stamp,
             summarised_at=summarised_at,
-            verdict_text=verdict.text if verdict else "",
+            verdict_text=verdict.description if verdict else "",
+            advice=verdict.all_advice if verdict else "",
             merge_priority=(verdict is not None, summary.n_expected),
             values={**summary.info, **summary.metrics, "verdict": grade},
             is_provisional=is_provisional,
@@ -288,11 +292,13 @@ class RecentExposures:
         last = self.tonight[index]
         failed_types = {other.image_type for other in self.tonight if other.values["verdict"] == Judgement.BAD}
 
+        advice = master.advice
         if is_rejected and master.image_type not in failed_types:
             values: dict[str, Any] = {"verdict": Judgement.BAD.value}
             text = f"The master of its sequence was rejected. {master.verdict_text}"
         elif n_unconfirmed and last.values["verdict"] == Judgement.BAD:
             values = {}
+            advice = last.advice
             text = f"{last.verdict_text.removesuffix(UNCONFIRMED_NOTE)}{UNCONFIRMED_NOTE}"
         elif n_unconfirmed and not is_rejected:
             values = {"n_unconfirmed_calibs": n_unconfirmed}
@@ -300,7 +306,9 @@ class RecentExposures:
         else:
             return
         priority = True, last.merge_priority[1] + 1
-        self.tonight[index] = replace(last, values=last.values | values, verdict_text=text, merge_priority=priority)
+        self.tonight[index] = replace(
+            last, values=last.values | values, verdict_text=text, advice=advice, merge_priority=priority
+        )
 
     def count_blind_exposures(self, now: datetime, *, of_grade: bool) -> Reading:
         """Return the number of the newest science exposures in a row that have no grade, or else that lack the same step."""

@@ -61,7 +61,6 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
     other_causes = [f"Also: {cause.text.removesuffix('.')}." for cause in verdict.further_causes]
     unchecked_notes = verdict.unchecked_notes if verdict.judgement is Judgement.GOOD else []
     ellipticity, transparency = as_finite_float(summary.metrics.get("psf_e_median")), measured_transparency(summary)
-    actions = dict.fromkeys([verdict.advice, *(cause.advice for cause in verdict.further_causes)])
     is_doubtful = verdict.judgement is Judgement.BAD and may_be_calibration(summary)
     untyped_note = UNTYPED_NOTE if is_doubtful else ""
     return {
@@ -70,7 +69,7 @@ def describe_exposure(judged_exposure: JudgedExposure, *, has_pixel_scale: bool)
         "fwhm_arcsec": round(fwhm_arcsec, 3) if fwhm_arcsec and has_pixel_scale else None,
         "fwhm_px": sigma_px and round(SIGMA_TO_FWHM * sigma_px, 3),
         "cause": " ".join(filter(None, [untyped_note, verdict.reason, *other_causes, *unchecked_notes])),
-        "action": " ".join(filter(None, actions)),
+        "action": verdict.all_advice,
         "cause_kind": next((cause.kind.value for cause in verdict.causes_to_correct), None),
         "camera": summary.camera,
         "exposure_id": summary.exposure,

@@ -175,7 +175,7 @@ def judge(
         change = (
             f" [was {stored_grade.word}]" if stored_grade is not None and stored_grade is not verdict.judgement else ""
         )
-        print(f"{name_exposure(summary.exposure, summary.info)} {one_line(verdict.text)}{change}")
+        print(f"{name_exposure(summary.exposure, summary.info)} {one_line(verdict.description)}{change}")
     n_changed = sum(stored_grade is not verdict.judgement for _, stored_grade, verdict in rows)
     night_note = f" in the night of {day_obs}" if is_default_night else ""
     total = f"{n_changed} of {pluralize(len(rows), 'grade')} would change{night_note}."

@@ -276,7 +276,7 @@ def _format_details(record: RequestRecord) -> str:
         lines.append(
             f"  {exposure.exposure_id}  {exposure.pipeline:12} {exposure.n_finished}/{pluralize(exposure.n_expected, 'detector')}   run {exposure.run}{fwhm_text}"
         )
-        lines += [f"      {one_line(exposure.verdict.text)}"] if exposure.verdict else []
+        lines += [f"      {one_line(exposure.verdict.description)}"] if exposure.verdict else []
         lines += [f"      {name}: {reason}" for name, reason in list(exposure.not_finished.items())[:10]]
     lines += [f"  {exposure_id}  did not arrive" for exposure_id in result.missing[:20]]
     if result.lacking is not None:

@@ -44,6 +44,7 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResu
     from payloads.night.exposures import begin_utc, find_check
     from payloads.verdict.grades import LimitedQuantity
     from rapid.cli.night_settling import apply_hindsight
+    from rapid.cli.status_advice import word_verdict
     from rapid.definitions.camera.store import load_camera
     from rapid.definitions.exposure.ids import exposure_id_to_day_obs
     from rapid.stores.nightlog.night import Night, grade_night
@@ -61,13 +62,14 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResu
             ]
             summaries = apply_hindsight(results, recent, load_camera(camera), settings)
         night = grade_night(results, camera, day_obs, summaries)
+        newest = next((exposure for exposure in night.exposures if exposure.exposure == exposure_id), None)
+        verdict = word_verdict(newest.verdict, newest, results) if newest and newest.verdict else None
     last_hour = describe_last_hour(night, has_pixel_scale=has_pixel_scale)
-    newest = next((exposure for exposure in night.exposures if exposure.exposure == exposure_id), None)
     on_fwhm = find_check(newest, LimitedQuantity.IMAGE_QUALITY) if newest else None
     is_in_verdict = on_fwhm is not None and on_fwhm.judgement.is_miss
     fwhm = get_fwhm(newest) if newest and newest.is_sky and not is_in_verdict else None
     return RecentResults(
-        verdict=newest.verdict.text if newest and newest.verdict else None,
+        verdict=verdict,
         observer_grade=night.override_reasons.get(exposure_id),
         fwhm=format_fwhm(fwhm, has_pixel_scale=has_pixel_scale) if fwhm else None,
         last_hour=last_hour.text if last_hour else None,

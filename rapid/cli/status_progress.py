@@ -12,6 +12,7 @@ from rapid.board.requests.models import PROMPT
 from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.night_settling import apply_hindsight
 from rapid.cli.options import read_exposure
+from rapid.cli.status_advice import word_verdict
 from rapid.cli.status_folder import describe_folder
 from rapid.cli.status_labels import describe_verdict, label_detector_state, label_exposure
 from rapid.cli.stores import Stores
@@ -83,7 +84,8 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
             name = name_exposure(exposure_id, summary.info)
             label = label_exposure(exposure_id, summary.metadata.single_file_name, name)
             _, reasons = read_observer_grades(stores.results, camera, summary.day_obs)
-            yield from describe_verdict(label, summary.verdict.text, reasons.get(exposure_id))
+            text = word_verdict(summary.verdict, summary, stores.results)
+            yield from describe_verdict(label, text, reasons.get(exposure_id))
         if measured_rows_note := describe_measured_rows(summary.metrics.get("measured_fraction"), summary.control):
             yield measured_rows_note
     statuses_by_pipeline = {pipeline: summary.detectors for pipeline, summary in summaries.items()}

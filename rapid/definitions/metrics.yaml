@@ -79,7 +79,7 @@ metrics:
     decimals: 2
     description: "The FWHM converted to the zenith and a wavelength of 500 nm."
     range: [0.5, 2.0]
-    tile: {id: seeing, title: "at the zenith", is_secondary: true}
+    tile: {id: seeing, title: "zenith, 500 nm:", is_secondary: true}
     report: {title: "FWHM at zenith, 500 nm"}
     consdb: {detector: seeing_zenith_500nm, visit: seeing_zenith_500nm}
   psf_e:

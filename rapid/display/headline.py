@@ -87,6 +87,7 @@ class Headline(FrozenModel):
     also: list[str] = Field(
         default_factory=list, description="Further actionable causes and other notes, one sentence each."
     )
+    further_advice: list[str] = Field(default_factory=list, description="The actions with which lines of `also` end.")
     unchecked: list[str] = Field(
         default_factory=list, description="What could not be checked, and why; only for a Good or Usable grade."
     )
@@ -220,6 +221,7 @@ def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Seque
         qualifier=verdict.qualifier,
         reason=capitalise(verdict.reason),
         advice=verdict.advice,
+        further_advice=[cause.advice for cause in verdict.further_causes if cause.advice],
         cause=verdict.main_cause,
         since=verdict.since,
         missing=list(missing_detector_notes),

@@ -72,6 +72,7 @@ class ExposureRow(NoExtraFieldsModel):
     place: int = Field(default=0, description="Sort key by time, valid even if a counter or a clock was set back.")
     image_type: str
     is_sky: bool = Field(default=True, description="Whether it shows the sky and is not a calibration.")
+    is_for_focus: bool = Field(default=False, description="Whether its summary shows a focus sweep or a donut pair.")
     physical_filter: str | None = None
     object_name: str | None = None
     file_name: str | None = Field(
@@ -112,6 +113,7 @@ class ExposureRow(NoExtraFieldsModel):
         default="", description="If only some pixel rows of the CCDs were measured: how many, and why."
     )
     missing: list[MissingDetector] = Field(default_factory=list, description="Expected detectors without a result.")
+    faults: dict[str, str] = Field(default_factory=dict, description="The faults in the verdict, by name of the CCD.")
     not_read_out: list[str] = Field(
         default_factory=list, description="CCDs that the camera did not read out. They do not count as missing."
     )

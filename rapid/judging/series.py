@@ -5,7 +5,7 @@ from datetime import datetime
 
 import sqlalchemy as sa
 
-from payloads.verdict.decide import add_cause_start_time
+from payloads.verdict.decide import add_cause_start_time, drop_late_warnings, list_warnings
 from payloads.verdict.features.models import Features
 from payloads.verdict.judge import judge, judge_features
 from payloads.verdict.requirements import Requirements
@@ -42,7 +42,12 @@ class SeriesJudge:
     def judge(self, summary: ExposureSummary, features: Features) -> Verdict | None:
         """Return the verdict on the next exposure, which is of the sky. Nothing is stored."""
         history = self.store.history(summary, features, with_hindsight=self._with_hindsight)
-        return self._follow(judge_features(features, history, self._requirements), features.setup.begin)
+        verdict = judge_features(features, history, self._requirements)
+
+        if self._with_hindsight and list_warnings(verdict):
+            live = judge_features(features, self.store.history(summary, features), self._requirements)
+            verdict = drop_late_warnings(verdict, live)
+        return self._follow(verdict, features.setup.begin)
 
     def judge_without_features(self, summary: ExposureSummary, camera: Camera) -> Verdict | None:
         """Return the verdict on the next exposure, which is a calibration; None for wavefront sensors or guiders."""

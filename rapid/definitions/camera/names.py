@@ -7,7 +7,7 @@ import os
 from functools import lru_cache
 
 from rapid.base.text.known_names import suggest_names
-from rapid.definitions.camera.packaged import is_packaged
+from rapid.definitions.camera.packaged import is_packaged, match_packaged_name
 from rapid.errors import ConfigurationError, NotFoundError
 
 
@@ -53,7 +53,10 @@ def validate_camera_name(name: str) -> str:
 @lru_cache(maxsize=256)
 def _read_name(name: str, _search_path: str) -> str:
     """Return a camera's canonical name. ``_search_path`` is only part of the cache key."""
-    from rapid.definitions.camera.store import camera_name
+    try:
+        from rapid.definitions.camera.store import camera_name
+    except ModuleNotFoundError:  # Only the client is installed, which cannot read definitions.
+        return match_packaged_name(name)
 
     try:
         return camera_name(name)

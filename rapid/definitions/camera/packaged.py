@@ -12,6 +12,17 @@ def is_packaged(name: str) -> bool:
     return name in _packaged_names()
 
 
+def match_packaged_name(name: str) -> str:
+    """Return the packaged camera that has this name apart from its case, or else the name itself.
+
+    Examples
+    --------
+    >>> match_packaged_name("lsstcam"), match_packaged_name("MyCam")
+    ('LSSTCam', 'MyCam')
+    """
+    return next((packaged for packaged in _packaged_names() if packaged.lower() == name.lower()), name)
+
+
 @lru_cache(maxsize=1)
 def _packaged_names() -> frozenset[str]:
     return frozenset(path.stem for path in PACKAGED.glob("*.yaml"))

@@ -22,6 +22,7 @@ from rapid.display.live.reader import EventReader
 from rapid.display.models import LastImage
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import NotFoundError
+from rapid.stores.alerts.night_state import NightState, NightStateStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.newest import read_latest_summaries, select_newest_summaries
 
@@ -41,6 +42,7 @@ class CameraState(NoExtraFieldsModel):
     short_name: str = Field(default="", description="Its real sequence number, else a short file name or its UTC time.")
     gathered_at: datetime | None = Field(default=None, description="Time of its newest summary, UTC.")
     last: LastImage | None = Field(default=None, description="The newest image, and when the next one is overdue.")
+    night_state: NightState = Field(default=NightState.OBSERVING, description="Images are due only while observing.")
     picture: str | None = Field(default=None, description="Key of the newest mosaic under /products/.")
     picture_url: str | None = Field(default=None, description="Path of that mosaic on this display.")
 
@@ -135,6 +137,12 @@ def camera_routes(readers: Sequence[EventReader]) -> APIRouter:
 
 
 async def _read_camera_state(reader: EventReader, camera: str, display_url: str) -> CameraState:
+    state = await _read_newest_exposure(reader, camera, display_url)
+    night = await reader.query_results(lambda: NightStateStore(reader.results.engine).current(camera))
+    return state.model_copy(update={"night_state": night.state})
+
+
+async def _read_newest_exposure(reader: EventReader, camera: str, display_url: str) -> CameraState:
     run, results = reader.settings.run, reader.results
     recent_summaries = await reader.query_results(
         lambda: (

@@ -1,7 +1,7 @@
 """The operators' control settings over HTTP: read and change them, and save and preview CCD selection patterns."""
 
 import re
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from typing import Annotated, Any, Literal
 
@@ -16,6 +16,7 @@ from rapid.base.http.error_responses import (
 from rapid.board.control.models import ControlChange, ControlDocument
 from rapid.board.control.rules import MAX_REASON_LENGTH
 from rapid.board.control.store import MAX_LOG_ENTRIES, AsyncControlStore, VersionChangedError
+from rapid.definitions.camera.models import Camera
 from rapid.definitions.patterns import PatternError, describe_patterns, parse_pattern
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, ConfigurationError, NotFoundError
@@ -61,6 +62,19 @@ class PatternDescription(BaseModel):
     expression: str | None = None
     sizes: list[int] | None = Field(default=None, description="Detectors in each phase; none if it needs arguments.")
     phases: int | None = None
+    same_as: str | None = Field(default=None, description="An earlier pattern that selects the same CCDs here.")
+
+
+def _list_patterns(camera: Camera, saved_patterns: Mapping[str, str]) -> list[PatternDescription]:
+    patterns = [PatternDescription(**fields) for fields in describe_patterns(camera, saved_patterns)]
+
+    first_names: dict[frozenset[frozenset[int]], str] = {}
+    for pattern in patterns:
+        if pattern.sizes:
+            phases = frozenset(map(frozenset, parse_pattern(pattern.name).cycle(camera, saved_patterns)))
+            pattern.same_as = first_names.get(phases)
+            first_names.setdefault(phases, pattern.name)
+    return patterns
 
 
 @asynccontextmanager
@@ -178,7 +192,7 @@ def control_routes(store: AsyncControlStore) -> APIRouter:
         """Return the detectors that an expression selects; without one, every built-in and saved pattern."""
         saved_patterns = (await store.read()).state.patterns
         if expression is None:
-            return [PatternDescription(**fields) for fields in describe_patterns(store.camera, saved_patterns)]
+            return _list_patterns(store.camera, saved_patterns)
         try:
             pattern = parse_pattern(expression)
             return PatternPreview(

@@ -8,6 +8,7 @@ from typing import Any
 from payloads.focal_plane.sky_angles import find_zenith_direction
 from payloads.measured import as_finite_float
 from payloads.night.exposures import measured_transparency
+from payloads.night.totals import is_for_focus
 from payloads.verdict.models import CauseKind
 from rapid.board.dispatch.replies import QUEUED_REASON
 from rapid.definitions.camera.models import Camera
@@ -24,6 +25,7 @@ from rapid.display.headline import (
     make_sweep_headline,
     make_verdict_headline,
 )
+from rapid.display.live.detector_faults import describe_detector_faults
 from rapid.display.live.exposure_state import LiveBatch, LiveExposure
 from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.models import CheckedValue, ExposureRow, ExposureState, LiveDetectorStatus, MissingDetector
@@ -114,6 +116,7 @@ def make_row(
         place=time_order,
         image_type=main_batch.image_type,
         is_sky=main_batch.is_sky,
+        is_for_focus=summary is not None and is_for_focus(summary),
         is_single_file=metadata.single_file_name is not None,
         begin=header_values.get("begin"),
         end=header_values.get("end"),
@@ -132,6 +135,7 @@ def make_row(
         n_later=states.count(DetectorState.SUPERSEDED),
         pattern=main_batch.control.get("pattern"),
         rows_note=describe_measured_rows(summary_metrics.get("measured_fraction"), main_batch.control),
+        faults=describe_detector_faults(summary.verdict if summary else None),
         not_read_out=names_not_read_out,
         missing=missing_detectors,
         excluded=_list_detectors(excluded, detector_names),

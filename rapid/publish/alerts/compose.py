@@ -81,8 +81,7 @@ class AlertMessageComposer:
         condition, status = alert.problem, notification.status
         summary = self._read_summary_with_mosaic(alert)
         verdict = summary.verdict if summary and condition.quantity == "verdict" else None
-        action = condition.action or (verdict.advice if verdict and verdict.advice in condition.text else "")
-        cause = _remove_action(condition.text, action)
+        cause, action = condition.split_text()
         title = _make_title(verdict.reason if verdict and verdict.reason and summary and summary.is_sky else cause)
         sentence, state_text = condition.text, f"{condition.severity}{', final verdict' * (status is Status.UPDATE)}"
         if not status.is_firing:
@@ -164,11 +163,6 @@ def encode_picture(picture: "Image.Image") -> bytes:
 
 def _digest(text: str) -> str:
     return hashlib.sha256(text.encode()).hexdigest()[:32]
-
-
-def _remove_action(text: str, action: str) -> str:
-    before, _, after = text.partition(action) if action else (text, "", "")
-    return " ".join(f"{before.rstrip().removesuffix('Action:')} {after}".split())
 
 
 def _make_title(text: str) -> str:

@@ -6,6 +6,7 @@ from typing import Any
 
 from pydantic import Field
 
+from payloads.verdict.verdict import recall_advice
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 
@@ -84,7 +85,9 @@ class AlertCondition(FrozenModel):
     quantity: str = Field(default="", description="The name of the rule's values.")
     limits: tuple[float, ...] = ()
     readings: tuple[Reading, ...] = Field(default=(), description="The newest values; left out in lists of alerts.")
-    action: str = Field(default="", description="The end of the text that says what to do, if the rule has one.")
+    action: str = Field(
+        default="", description="The end of the text that says what to do; empty once that is outdated."
+    )
     components: tuple[str, ...] = Field(default=(), description="The amplifiers that it is about.")
     last_met_at: datetime | None = Field(default=None, description="UTC; the newest reading that met the condition.")
     is_provisional: bool = Field(default=False, description="Whether it rests on a provisional verdict.")
@@ -97,6 +100,17 @@ class AlertCondition(FrozenModel):
     def group(self) -> str:
         """The key without the subject."""
         return self.key.partition(": ")[0]
+
+    def split_text(self) -> tuple[str, str]:
+        """Return what is wrong, and what to do."""
+        cause, _, action = self.text.partition(" Action: ")  # Earlier releases have a verdict's action only here.
+        if action or not self.action:
+            return cause, action
+        return " ".join(self.text.replace(self.action, "").split()), self.action
+
+    def as_history(self) -> "AlertCondition":
+        """Return the problem with its action in the past tense, so that nobody carries it out twice."""
+        return self.model_copy(update={"text": recall_advice(*self.split_text()), "action": ""})
 
 
 class Silence(FrozenModel):
@@ -174,6 +188,10 @@ class Alert(FrozenModel):
         else:
             problem = problem.model_copy(update={"severity": self.problem.severity})
         return self.model_copy(update={"trouble": problem, **changes})
+
+    def without_outdated_action(self) -> "Alert":
+        """Return the alert as people may see it. Once it has stopped firing, its action is history."""
+        return self if self.is_open else self.model_copy(update={"trouble": self.problem.as_history()})
 
     def reopened(self, problem: AlertCondition, *, now: datetime) -> "Alert":
         """Return the alert firing again, with the severity of the relapse."""

@@ -69,6 +69,7 @@ class AlertStore(SqlStore):
                 else:
                     resolution = (resolutions or {}).get(stored.problem.key)
                     alert = stored.model_copy(update={"over_at": now, "resolution": resolution})
+                    alert = alert.without_outdated_action()
                 if alert != stored:
                     changed.append(_replace(connection, alert))
             for problem in problems_by_key.values():
@@ -241,4 +242,4 @@ def _row_to_alert(row: sa.Row[Any]) -> Alert:
     document |= {name: details[name] for name in ALERT_DETAIL_FIELDS if name in details}
     document["trouble"] |= {name: details[name] for name in PROBLEM_DETAIL_FIELDS if name in details}
     document["trouble"]["readings"] = row.readings or ()
-    return Alert.model_validate({**document, "id": row.id})
+    return Alert.model_validate({**document, "id": row.id}).without_outdated_action()

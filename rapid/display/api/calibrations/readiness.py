@@ -33,4 +33,7 @@ def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kind
             return f"It is not known whether the camera is ready, because the last {name} is not fully verified."
     if kinds := " and ".join(sorted(set(unconfirmed_kinds))):
         return f"The camera is ready with its earlier calibs, while the new {kinds} must still be confirmed by the sky."
+    for name, verdict in newest.items():
+        if verdict.judgement is Judgement.USABLE:
+            return f"The camera is ready, but the last {name} has a warning. {verdict.reason}"
     return f"The camera is ready: its last calibrations ({', '.join(newest)}) show no fault."

@@ -1,6 +1,7 @@
 """HTTP routes with verification results and master calibs for the Calibrations page."""
 
 import asyncio
+from collections import Counter
 from datetime import UTC, datetime
 from typing import Annotated
 
@@ -69,7 +70,11 @@ def calibration_routes(archive: NightArchive) -> APIRouter:
             lambda: results.calibs(camera, state=CalibState.REJECTED, near_night=day_obs)
         )
         exposure_ids = {summary.exposure for summary in summaries}
-        unconfirmed = (one for one in rejected if one.standing.awaits_sky and one.build_exposure in exposure_ids)
+        unconfirmed = [one for one in rejected if one.standing.awaits_sky and one.build_exposure in exposure_ids]
+        n_unconfirmed = Counter((calib.build_exposure, calib.kind) for calib in unconfirmed)
+        for item in verified_items:
+            if item.is_master:
+                item.n_unconfirmed = n_unconfirmed[item.exposure_id, item.kind]
         return CalibrationNight(
             readiness=describe_readiness(summaries, unconfirmed_kinds=(calib.kind for calib in unconfirmed)),
             day_obs=day_obs,

@@ -4,6 +4,7 @@ from collections.abc import Iterable
 
 from payloads.measured import as_finite_float
 from payloads.verdict.causes import SHAPE_GROUPS
+from payloads.verdict.formatting import format_names
 from payloads.verdict.models import CauseKind
 from rapid.definitions.camera.geometry import detector_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector
@@ -62,13 +63,21 @@ def decide_evidence(
     offset_um = next(
         (value for name in FOCUS_OFFSET_METRICS if (value := as_finite_float(metrics.get(name))) is not None), None
     )
-    is_defocused = any(cause.kind is CauseKind.FOCUS for cause in actionable_causes)
+    # The other variants advise a measurement first. Verdicts of early releases have no variant.
+    advises_move = any(cause.kind is CauseKind.FOCUS and cause.variant in {"move", ""} for cause in actionable_causes)
     return EvidenceView(
         kind=kind,
         checks=list(verdict.checks),
         components=components,
-        focus_correction_um=-offset_um if is_defocused and offset_um is not None else None,
+        component_names=_name_components(components),
+        amplifier_names=_name_components(component for component in components if component.amplifier),
+        focus_correction_um=-offset_um if advises_move and offset_um is not None else None,
     )
+
+
+def _name_components(components: Iterable[Component]) -> str:
+    names = [f"{component.detector_name} {component.amplifier or ''}".strip() for component in components]
+    return format_names(names, limit=None)
 
 
 def locate_component(camera: Camera, name: str) -> Component | None:

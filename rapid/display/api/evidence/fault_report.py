@@ -5,6 +5,7 @@ from functools import partial
 from itertools import takewhile
 
 from payloads.night.exposures import begin_utc
+from payloads.verdict.formatting import format_names
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.exposure.names import name_exposure
@@ -55,9 +56,11 @@ def _describe_verdict(verdict: Verdict, earlier: Sequence[ExposureSummary]) -> I
             else ", the first of the night"
         )
         yield f"Fault: {cause.text}"
-        yield f"  Place: {', '.join(cause.components) or cause.place or 'the whole field'}"
+        yield f"  Place: {format_names(cause.components, limit=None) or cause.place or 'the whole field'}"
         if cause.kind not in DRIFTS:
             yield f"  Since: {_describe_exposure(affected[-1])}{last_without}"
+        if cause.kind == verdict.main_cause and verdict.since and verdict.since != begin_utc(affected[-1]):
+            yield f"  It has been the reason for the grade since {verdict.since:%H:%M} UTC."
         yield from (f"  {evidence.what}: {_format_evidence(evidence)}" for evidence in cause.evidence)
     for check in verdict.checks:
         if check.judgement.is_miss:

@@ -50,6 +50,8 @@ class EvidenceView(NoExtraFieldsModel):
     kind: EvidenceKind
     checks: list[Check]
     components: list[Component]
+    component_names: str = Field(default="", description='The components in short: "R22_S12 C00–C07".')
+    amplifier_names: str = Field(default="", description="The same without whole CCDs.")
     focus_correction_um: float | None = Field(
         description="Focus change that cancels the defocus [µm]; null unless defocus is a cause and its sign is known."
     )

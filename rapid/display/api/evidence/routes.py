@@ -155,6 +155,8 @@ def evidence_routes(image_service: ImageService) -> APIRouter:
         """Return the checks, the outlines of faulty components, and the focus correction."""
         view = await archive.exposure(exposure_id)
         summary = next((summary for summary in view.summaries if summary.pipeline == view.row.pipeline), None)
+        if summary is not None:
+            summary = reader.hindsight.get_cached(view.row.day_obs).revise_one(summary)
         return decide_evidence(archive.camera, summary, view.summaries)
 
     @router.get("/report", summary="A fault report for an engineer")

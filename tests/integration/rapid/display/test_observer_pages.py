@@ -34,11 +34,14 @@ def make_verdict(kind: CauseKind | None, fwhm: float, transparency: float, **fie
 
 
 @pytest.fixture
-def url(stage, serve):
-    """A night with cloud, a defocus, a frame of a focus sweep, the correction, and a dead amplifier."""
+def url(stage, serve, request):
+    """A night with cloud, a defocus, a frame of a focus sweep, the correction, and a dead amplifier.
+
+    A parameter ends it at an earlier exposure.
+    """
     stage.products.put("mosaic.jpg", make_jpeg(1), content_type="image/jpeg")
     kinds = {CLOUD: CauseKind.CLOUDS, DEFOCUS: CauseKind.FOCUS, DEAD_AMPLIFIER: CauseKind.DEAD_AMPS}
-    for seq_num in range(1, 9):
+    for seq_num in range(1, getattr(request, "param", DEAD_AMPLIFIER) + 1):
         fwhm, transparency = {DEFOCUS: 1.6, SWEEP: 9.0}.get(seq_num, 0.8), 0.4 if seq_num == CLOUD else 0.98
         components = ("R22_S11 C00",) if seq_num == DEAD_AMPLIFIER else ()
         offset_um = 90.0 if seq_num == DEFOCUS else 2.0
@@ -61,7 +64,6 @@ def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, url):
     for width, height in ((1366, 768), (2560, 1440), (390, 844)):
         is_phone = width < 500
         page = open_page(f"{url}/?exposure={FIRST + DEFOCUS}", width=width, height=height)
-        expect(page.locator("#copy-offset")).to_be_in_viewport(ratio=1)
         expect(page).to_have_title(re.compile("^✕ Bad · 000005"))
         expect(page.locator("#last-hour" if is_phone else "#mosaic")).to_be_in_viewport(ratio=1)
         expect(page.locator("#seq")).to_be_in_viewport(ratio=0.95)
@@ -132,8 +134,36 @@ def test_the_evidence_follows_the_cause_and_its_actions_work(open_page, url):
         page.goto(f"{url}/?exposure={FIRST + seq_num}")
         expect(page.locator("#seq")).to_have_text(f"{seq_num:06d}")
         expect(shown).to_have_text(view)
+    expect(page.locator("#copy-offset")).to_be_hidden()
+    expect(page.locator("#verdict .advice")).to_be_empty()
+
+
+@pytest.mark.parametrize("url", [DEFOCUS], indirect=True)
+def test_a_correction_is_offered_until_the_night_ends(open_page, url):
+    page = open_page(url, permissions=["clipboard-read", "clipboard-write"])
+    for width, height in ((1366, 768), (2560, 1440), (390, 844)):
+        page.set_viewport_size({"width": width, "height": height})
+        expect(page.locator("#copy-offset")).to_be_in_viewport(ratio=1)
     page.locator("#copy-offset").click()
     assert page.evaluate("navigator.clipboard.readText()") == "-90"
+    expect(page.locator("#verdict .advice")).to_have_text("Do this.")
+
+    headers = {"Authorization": f"Bearer {TOKEN}"}
+    httpx.put(f"{url}/api/night-state", json={"state": "ended"}, headers=headers, timeout=TIMEOUT_S).raise_for_status()
+    expect(page.locator("#verdict .advice")).to_be_empty()
+    expect(page.locator("#copy-offset")).to_be_hidden()
+    assert httpx.get(f"{url}/api/cameras", timeout=TIMEOUT_S).json()[0]["night_state"] == "ended"
+
+
+def test_a_faulty_ccd_is_marked_and_no_pattern_is_offered_twice(open_page, url):
+    page = open_page(url)
+    expect(page.locator("#plane")).to_have_attribute("aria-label", re.compile("faulty: R22_S11$"))
+    page.goto(f"{url}/exposure/{FIRST + DEAD_AMPLIFIER}")
+    expect(page.locator("#plane")).to_have_attribute("aria-label", re.compile("faulty: R22_S11$"))
+    expect(page.locator("#detectors tr[data-detector='4']")).to_contain_text("Dead amplifier: R22_S11 C00")
+
+    page.goto(f"{url}/control")
+    expect(page.locator("#common-patterns button", has_text=re.compile(" 9$"))).to_have_text(["all 9"])
 
 
 def test_a_phone_has_room_for_the_verdict_beside_its_actions(open_page, url):

@@ -13,6 +13,7 @@ from playwright.sync_api import expect
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, NotMeasured, UnmeasuredCode, Verdict
 from rapid.cli.status import _read_newest_exposure
+from rapid.cli.status_advice import word_verdict
 from rapid.client import RapidClient
 from rapid.display.live.follower import EventFollower
 from rapid.display.settings import CameraLocations
@@ -55,6 +56,32 @@ def test_a_verdict_appears_large_and_a_click_shows_its_evidence(open_page, stage
     expect(dialog).to_have_count(0)
     stage.post(2)
     expect(page.locator("#verdict-before")).to_contain_text("Previous, 000001: Bad: 1.6″")
+
+
+@pytest.mark.browser
+def test_the_next_exposure_turns_advice_into_history_on_open_pages_and_in_the_terminal(open_page, stage, url):
+    evidence = (Evidence(what="blur", value=0.2),)
+    wind = Cause(kind=CauseKind.WIND_SHAKE, variant="shake", text="wind", advice="Turn away.", evidence=evidence)
+    verdict = blurred().model_copy(update={"causes": (*blurred().causes, wind)})
+    stage.post(1)
+    stage.finish(range(9))
+    summary = gather(stage, verdict)
+    exposure = open_page(f"{url}/exposure/{summary.exposure}")
+    focus = open_page(f"{url}/focus")
+    for box in (exposure.locator("#verdict"), focus.locator("#defocus")):
+        expect(box).to_contain_text(re.compile("Move the camera hexapod.*Turn away", re.DOTALL))
+    assert "Action: Move" in word_verdict(verdict, summary, stage.results)
+
+    sharp = blurred().checks[0].model_copy(update={"value": 0.8, "judgement": Judgement.GOOD})
+    stage.post(2)
+    stage.finish(range(9))
+    gather(stage, Verdict(judgement=Judgement.GOOD, checks=(sharp,)))
+    expect(focus.locator("#defocus li")).to_have_text(["In focus (000002).", "Defocus affected 000001."])
+    expect(exposure.locator("#verdict .advice")).to_be_empty()
+    expect(exposure.locator("#verdict-missing li")).to_have_text(["Also: Wind."])
+    expect(exposure.locator("#evidence")).to_contain_text("The advice at the time was “Turn away.”")
+    expect(exposure.locator("#evidence .todo")).to_have_count(0)
+    assert word_verdict(verdict, summary, stage.results).endswith(f"at the time was “{verdict.advice} Turn away.”")
 
 
 @pytest.mark.browser

@@ -25,6 +25,8 @@ let detector = onlyCcd ?? (query.has("detector") ? Number(query.get("detector"))
 const plane = new VerdictPlane($("#plane"), data.camera, { onPick: (id) => pickDetector(id) });
 const keyOf = (subject) => `${subject.exposure_id}:${subject.pipeline}`;
 const word = (outcome) => el("span", { class: "outcome", "data-outcome": outcome ?? "none" }, wordOf(outcome));
+const outcomeOf = (subject) => (subject.n_unconfirmed && subject.outcome !== "fail" ? "unconfirmed" : subject.outcome);
+const UNCONFIRMED = "It differs from the calib in use, and awaits confirmation.";
 const title = (subject) => `${subject.kind}${subject.physical_filter && subject.kind === "flat" ? ` ${subject.physical_filter}` : ""}${subject.is_master ? ", master calib" : ""}`;
 
 function remember() {
@@ -52,8 +54,8 @@ function showSubjects() {
     el("thead", {}, el("tr", {}, ["Exposure", "Kind", "UTC", "CCDs", "Verification", "Problems"].map((text) => el("th", { scope: "col" }, text)))),
     el("tbody", {}, subjects.length ? subjects.map((subject) => el("tr", { "data-key": keyOf(subject), "aria-selected": String(keyOf(subject) === chosen), style: "cursor:pointer", onclick: ({ target }) => target.closest("button") || choose(keyOf(subject)) },
       el("td", {}, el("button", { type: "button", class: "plain", "aria-label": `Show ${title(subject)} ${subject.short_name}`, onclick: () => choose(keyOf(subject)) }, subject.short_name)),
-      el("td", {}, title(subject)), el("td", {}, clock(taiMs(subject.begin))), el("td", {}, `${subject.n_finished}/${subject.n_expected}`), el("td", {}, word(subject.outcome)),
-      el("td", { class: "wrap", title: subject.failures.join(", ") }, subject.n_failed_amps ? `${subject.n_failed_amps} amplifier${subject.n_failed_amps === 1 ? "" : "s"}: ${testTitle(subject.failures.slice(0, 3).join(", "))}${subject.failures.length > 3 ? " …" : ""}` : testTitle(subject.warnings)))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No calibration exposures this night"))));
+      el("td", {}, title(subject)), el("td", {}, clock(taiMs(subject.begin))), el("td", {}, `${subject.n_finished}/${subject.n_expected}`), el("td", {}, word(outcomeOf(subject))),
+      el("td", { class: "wrap", title: subject.failures.join(", ") }, subject.n_failed_amps ? `${subject.n_failed_amps} amplifier${subject.n_failed_amps === 1 ? "" : "s"}: ${testTitle(subject.failures.slice(0, 3).join(", "))}${subject.failures.length > 3 ? " …" : ""}` : subject.n_unconfirmed ? UNCONFIRMED : testTitle(subject.warnings)))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No calibration exposures this night"))));
 }
 
 async function choose(key) {
@@ -83,7 +85,7 @@ async function showMatrix() {
   setOptions(select, [el("option", { value: "" }, "all tests"), ...matrix.tests.map((test) => el("option", { value: test }, testTitle(test)))]);
   plane.test = select.value;
   plane.show(matrix.detectors);
-  setText($("#plane-note"), `${title(matrix.subject)}, ${subject.short_name}`);
+  setText($("#plane-note"), `${title(matrix.subject)}, ${subject.short_name}${subject.n_unconfirmed ? ", ▲ unconfirmed" : ""}`);
   showLegend();
   if (detector !== null) await pickDetector(detector);
 }
@@ -168,7 +170,7 @@ function showMasters() {
       const key = `${one.kind} ${one.physical_filter} ${one.valid_from} ${one.version}`;
       const open = opened.has(key);
       const line = el("tr", { "aria-selected": String(open) }, el("td", {}, one.kind), el("td", {}, one.physical_filter ?? DASH), el("td", {}, shownTai(one.valid_from)), el("td", {}, one.valid_to ? shownTai(one.valid_to) : "no end"), el("td", {}, String(one.version)),
-        el("td", {}, shownTime(one.created_at)), el("td", {}, String(one.n_inputs)), el("td", {}, one.is_in_force ? el("b", {}, `${counts(one.statuses)}, in use`) : counts(one.statuses)), el("td", {}, counts(one.outcomes)),
+        el("td", {}, shownTime(one.created_at)), el("td", {}, String(one.n_inputs)), el("td", {}, one.is_in_force ? el("b", {}, `${counts(one.statuses)}, in use`) : counts(one.statuses)), el("td", {}, one.statuses.unconfirmed ? word("unconfirmed") : counts(one.outcomes)),
         el("td", {}, el("button", { type: "button", "aria-expanded": String(open), "aria-label": `CCDs of ${key}`, onclick: () => { if (open) opened.delete(key); else opened.add(key); showMasters(); } }, `${open ? "Hide" : "Show"} ${onlyCcd === null ? "CCDs" : "actions"}`)));
       return open ? [line, el("tr", { class: "detail" }, el("td", { colspan: 10 }, mastersOf(one)))] : [line];
     }) : el("tr", {}, el("td", { colspan: 10, class: "dim" }, "No calib has been built yet"))));
@@ -185,7 +187,7 @@ function mastersOf(group) {
   return el("div", { class: "scroll", tabindex: 0 },
     el("p", { class: "buttons" }, all("verify", "Verify", group.detectors), all("certify", "Certify", others), all("reject", "Reject", inForce), all("withdraw", "Withdraw", inForce)),
     el("table", { class: "grid" }, el("thead", {}, el("tr", {}, ["CCD", "State", "Verification", "Failed tests", "Comparison", "Calib", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
-    el("tbody", {}, group.detectors.map((one) => el("tr", {}, el("td", {}, one.name), el("td", {}, one.is_overridden ? `${one.state}, overridden` : one.status), el("td", {}, word(one.outcome)), el("td", { title: one.failures.join(", ") }, testTitle(one.failures.slice(0, 6).join(", "))), el("td", { class: "wrap" }, one.comparison), el("td", { class: "mono" }, one.calib_id),
+    el("tbody", {}, group.detectors.map((one) => el("tr", {}, el("td", {}, one.name), el("td", {}, one.is_overridden ? `${one.state}, overridden` : one.status), el("td", {}, word(one.status === "unconfirmed" ? one.status : one.outcome)), el("td", { title: one.failures.join(", ") }, testTitle(one.failures.slice(0, 6).join(", "))), el("td", { class: "wrap" }, one.comparison), el("td", { class: "mono" }, one.calib_id),
       el("td", {}, el("button", { type: "button", "aria-label": `Verify ${one.calib_id}`, onclick: () => orderAll("verify", group, [one]) }, "Verify…"), el("button", { type: "button", "aria-label": `Results that used ${one.calib_id}`, onclick: () => showAffected(one) }, "Used by…"),
         one.state === "certified" ? el("button", { type: "button", "aria-label": `Withdraw ${one.calib_id}`, onclick: () => setState(one, "withdrawn", `Withdraw ${one.calib_id}? It will no longer be used.`) }, "Withdraw…")
           : el("button", { type: "button", "aria-label": `Certify ${one.calib_id}`, onclick: () => setState(one, "certified", `Certify ${one.calib_id} although ${["pass", "warn"].includes(one.outcome) ? `it is ${one.status}` : "it did not pass its verification"}?`) }, "Certify…")))))));

@@ -3,12 +3,14 @@
 import { $, el, elsewhere, getJSON } from "../shared/dom.js";
 import { day, markOf, span, utcMs } from "../shared/format.js";
 import { tooOld } from "../widgets/imageage.js";
+import { STATE_NAMES } from "../widgets/night_state.js";
 import { startLive } from "../shared/live.js";
 
 function card(one) {
   const now = Date.now() + live.stream.offsetMs;
   const age = one.gathered_at ? `${span(now - utcMs(one.gathered_at))} ago` : "";
   const old = tooOld(one.last, now);
+  if (old && one.night_state !== "observing") Object.assign(old, { mark: "quiet", word: STATE_NAMES[one.night_state] });
   const [mark, { word }] = [old?.mark ?? markOf(one.headline), old ?? one.headline];
   const reason = [old && `The last exposure ${old.was}.`, one.headline.reason].filter(Boolean).join(" ");
   const name = el("h2", { class: "subhead" }, one.address ? el("a", { href: elsewhere(one.address) }, one.camera) : one.camera);

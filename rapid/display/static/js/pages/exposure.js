@@ -18,6 +18,7 @@ import { showPlots } from "../widgets/plots.js";
 import { PsfPanel } from "../widgets/psfpanel.js";
 import { startReprocess } from "../widgets/reprocess.js";
 import { ScaleBar } from "../widgets/scale.js";
+import { currentHeadline, isOutdated } from "../shared/advice.js";
 import { withOverride } from "../shared/override.js";
 import { makeActions } from "../widgets/verdict_actions.js";
 import { stateOf } from "../widgets/tiles.js";
@@ -25,7 +26,7 @@ import { gently } from "../shared/live.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { summaryNumbers } from "../widgets/summarynumbers.js";
-import { evidence, showVerdict } from "../widgets/verdict.js";
+import { evidence, markOutdated, showVerdict } from "../widgets/verdict.js";
 import { PICTURE_KEYS } from "../viewer/keys.js";
 import { Viewer } from "../viewer/viewer.js";
 import { describeMetric, detectorStateTitle, fieldTitle, pluralize, productTitle, stepTitle } from "../shared/titles.js";
@@ -42,7 +43,7 @@ const scaleBar = new ScaleBar($("#scale"));
 const plane = new FocalPlane($("#plane"), camera, { onPick: open, onScale: (...args) => scaleBar.show(...args) });
 const menu = new MetricMenu($("#metric"), camera, (key) => {
   plane.setMetric(key);
-  drawLegend($("#legend"), view.detectors, key);
+  drawLegend($("#legend"), view.detectors, key, plane.faults);
   showTable();
 });
 const viewer = new Viewer($("#mosaic"), camera, view.row, { onPick: open, onPoint: (detector) => plane.mark(camera.detectors.find((place) => place.id === detector) ?? null) });
@@ -52,7 +53,8 @@ const gantt = new Gantt($("#gantt"), { onPick: open });
 
 function showOverview() {
   const { row } = view;
-  showVerdict(withOverride(row.headline, observed[id]));
+  showVerdict(withOverride(currentHeadline(row), observed[id]));
+  markOutdated(row);
   showObserver(row, observed);
   const count = (title, value, unit, why, state) => el("div", { title: why, "data-state": state }, el("h2", {}, title), el("b", {}, value, unit && el("small", {}, ` ${unit}`)));
   const tiles = camera.tiles[row.is_sky ? "sky" : "calibration"];
@@ -69,7 +71,7 @@ function showOverview() {
 async function showEvidence() {
   const found = await getJSON(`/api/exposures/${id}/verdict`);
   $("#renewing").hidden = !found.is_renewing;
-  $("#evidence").replaceChildren(...evidence(found, { isFolded: !isEvidenceChosen, goals: camera.goals }));
+  $("#evidence").replaceChildren(...evidence(found, { row: view.row, isFolded: !isEvidenceChosen, goals: camera.goals }));
   if (!isEvidenceChosen) $("#evidence").hidden = !found.verdict || (found.headline.mark === "good" && camera.detectors.length > 1 && !isImported(view.row));
   $("#verdict-actions").replaceChildren(...makeActions(await getJSON(`/api/exposures/${id}/evidence`), view.row));
 }
@@ -85,7 +87,7 @@ for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEvent
 function showPicture() {
   if (isImported(view.row)) return;
   viewer.show(view.products, view.row);
-  psf.show(view.products).catch((error) => setText($("#psf-note"), error.message));
+  psf.show(view.products, view.row.faults).catch((error) => setText($("#psf-note"), error.message));
   showPlots($("#plots"), view.products);
   const table = view.products?.visit_summary;
   $("#visit-summary").hidden = !table;
@@ -120,6 +122,7 @@ function showTable() {
   const keys = [...new Set([...menu.keys, ...menu.all])];
   const first = menu.key ? [menu.key, ...keys.filter((key) => key !== menu.key)] : keys;
   const shown = first.slice(0, 12).map((key) => quantityOf(key, camera));
+  const problemOf = (cell) => cell.reason ?? view.row.faults[cell.name] ?? "";
   const valueOf = (cell, key) => (key in cell ? cell[key] : cell.metrics[key]);
   const cells = [...view.detectors].sort((a, b) => {
     const [x, y] = [valueOf(a, sort.key), valueOf(b, sort.key)];
@@ -131,13 +134,13 @@ function showTable() {
       sort = { key, down: sort.key === key ? !sort.down : false };
       showTable();
     } }, title));
-  $("#detectors thead").replaceChildren(el("tr", {}, head("detector", "Id", true), head("name", "CCD"), head("state", "State"),
-    shown.map((quantity) => head(quantity.key, quantity.unit ? `${quantity.title} [${quantity.unit}]` : quantity.title, true, describeMetric(quantity))), el("th", {}, "Problem")));
+  $("#detectors thead").replaceChildren(el("tr", {}, head("detector", "Id", true), head("name", "CCD"), head("state", "State"), el("th", {}, "Problem"),
+    shown.map((quantity) => head(quantity.key, quantity.unit ? `${quantity.title} [${quantity.unit}]` : quantity.title, true, describeMetric(quantity)))));
   $("#detectors tbody").replaceChildren(...cells.map((cell) => el("tr", { "data-href": `?detector=${cell.detector}`, "data-detector": cell.detector, "aria-selected": String(cell.detector === opened) },
     el("td", { class: "num" }, String(cell.detector)), el("td", {}, el("a", { href: `?detector=${cell.detector}` }, cell.name)),
     el("td", {}, el("span", { class: "state", "data-state": cell.state }, detectorStateTitle(cell.state))),
-    shown.map((quantity) => el("td", { class: "num" }, number(cell.metrics[quantity.key], quantity.decimals))),
-    el("td", { title: cell.reason }, cell.reason ?? ""))));
+    el("td", { title: problemOf(cell) }, problemOf(cell)),
+    shown.map((quantity) => el("td", { class: "num" }, number(cell.metrics[quantity.key], quantity.decimals))))));
   setText($("#count"), camera.detectors.length > 1 ? String(cells.length) : "");
 }
 
@@ -204,9 +207,10 @@ function showAll() {
   markImported(view);
   menu.offer(view.detectors);
   plane.quantity = menu.key ? quantityOf(menu.key, camera) : null;
+  plane.faults = view.row.faults;
   plane.unread = new Set(view.row.not_read_out);
   plane.setCells(view.detectors);
-  drawLegend($("#legend"), view.detectors, menu.key);
+  drawLegend($("#legend"), view.detectors, menu.key, plane.faults);
   showOverview();
   showPicture();
   showTable();
@@ -243,6 +247,12 @@ const loadComments = mountComments($("#comments"), id, (verdicts) => {
   showOverview();
 });
 mountObserver(() => view.row);
+const reloadEvidence = gently(showEvidence);
+document.addEventListener("imageage", () => {
+  if (isOutdated(view.row) === $("#verdict").hasAttribute("data-outdated")) return;
+  showOverview();
+  reloadEvidence.now();
+});
 const reload = gently(refresh);
 const stream = new LiveStream({
   after: data.as_of,
@@ -258,8 +268,9 @@ const stream = new LiveStream({
       view.detectors = [...cells.values()].sort((a, b) => a.detector - b.detector);
       menu.offer(view.detectors);
       if (!plane.quantity && menu.key) plane.setMetric(menu.key);
+      plane.faults = view.row.faults;
       plane.update(ours);
-      drawLegend($("#legend"), view.detectors, menu.key);
+      drawLegend($("#legend"), view.detectors, menu.key, plane.faults);
       showOverview();
       showTable();
       if (ours.some((cell) => cell.state !== "waiting")) viewer.show(view.products, view.row);
@@ -305,7 +316,7 @@ $("#detectors tbody").addEventListener("click", (event) => {
 });
 showAll();
 const hasView = location.hash.includes("=");
-gently(showEvidence).now();
+reloadEvidence.now();
 if (hasView) viewer.panel.scrollIntoView({ block: "nearest" });
 gently(showFailures).now();
 gently(showAbout).now();

@@ -7,6 +7,8 @@ import { seqNumOf } from "../shared/exposure_ids.js";
 import { clock, DASH, number, seq, taiMs } from "../shared/format.js";
 import { showDay, startLive } from "../shared/live.js";
 import { FocuserPanels } from "../widgets/focuser.js";
+import { listFocusState } from "../widgets/focus_state.js";
+import { isPastNight } from "../widgets/imageage.js";
 import { NightTimeline } from "../widgets/night_timeline.js";
 import { colours, Plot } from "../widgets/plot.js";
 import { productUrl } from "../widgets/picture.js";
@@ -186,16 +188,19 @@ async function showDefocus() {
   if (!rows.length) return $("#defocus").replaceChildren();
   timeline.show(rows);
   await timeline.loadStory(() => getJSON(`/api/nights/${dayObs}/story`));
-  const link = (row) => el("a", { href: `/exposure/${row.exposure_id}` }, row.short_name);
-  const periods = timeline.chapters.filter(({ cause }) => cause.includes("focus")).map(({ exposures }) => rows.filter((row) => exposures.includes(row.exposure_id))).filter((found) => found.length);
-  const measured = rows.find((row) => typeof row.metrics.star_focus_offset_um === "number"); // the newest
-  return $("#defocus").replaceChildren(
-    ...(measured ? [el("li", {}, "In ", link(measured), `, the stars' shapes put the focus ${withError(measured.metrics.star_focus_offset_um, measured.metrics.star_focus_offset_error_um, 0, "µm")} from the best one.`)] : []),
-    ...periods.map(([last, ...others]) => el("li", {}, others.length ? ["From ", link(others.at(-1)), " to "] : "In ", link(last), `: ${last.headline.reason} ${last.headline.advice}`)));
+  skyRows = rows;
+  return showFocusState();
 }
 
+let skyRows = [];
+const showFocusState = () => $("#defocus").replaceChildren(...listFocusState(skyRows, timeline.chapters));
+document.addEventListener("imageage", () => {
+  if (!$("#night-timeline").hidden) showFocusState();
+  if (night.focuser) focuserPanels.showAdvice(night.focuser.advice, isPastNight(dayObs));
+});
+
 function showAll() {
-  focuserPanels.show(night.focuser ?? null);
+  focuserPanels.show(night.focuser ?? null, isPastNight(dayObs));
   choosePanels();
   showSweep();
   showPairs();
@@ -237,7 +242,7 @@ const live = startLive({
   on: {
     exposures: (message) => {
       // Only these summaries can change the page: those with a focuser, a sweep, donuts or a wavefront.
-      const ours = message.exposures.some((one) => one.products && (data.focuser || night.focuser || one.row.headline.reason.startsWith("Focus sweep") || ["focus", "cwfs"].includes(one.row.image_type) || one.row.pipelines.some((name) => name.startsWith("wavefront"))));
+      const ours = message.exposures.some((one) => one.products && (data.focuser || night.focuser || one.row.is_for_focus || ["focus", "cwfs"].includes(one.row.image_type) || one.row.pipelines.some((name) => name.startsWith("wavefront"))));
       const isNewNight = followsNow && message.exposures.some(({ row }) => row.day_obs > dayObs);
       if (ours || isNewNight || (hasNoPlots() && message.exposures.some((one) => one.products))) live.later();
     },

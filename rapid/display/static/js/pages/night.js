@@ -244,8 +244,8 @@ function cellOf(column, row) {
   const text = column.text(value, row);
   if (column.key === "reason") return el("td", { title: value }, el("div", { class: "reason" }, value));
   if (column.key === "verdict") {
-    const { word, grade, qualifier, reason, advice } = row.headline;
-    return el("td", { class: "grade", title: [word, reason, advice].filter(Boolean).join("\n") }, el("span", { class: "mark", "data-mark": markOf(row.headline) }, grade, qualifier ? el("small", {}, ` (${qualifier})`) : null));
+    const { word, grade, qualifier, reason } = row.headline;
+    return el("td", { class: "grade", title: [word, reason].filter(Boolean).join("\n") }, el("span", { class: "mark", "data-mark": markOf(row.headline) }, grade, qualifier ? el("small", {}, ` (${qualifier})`) : null));
   }
   if (column.key === "seq_num" || column.key === "name") return nameCell(row, column.key === "name" && IS_PHONE ? row.short_name : text);
   if (column.key === "file_name" && row.is_single_file) return el("td", { class: "file-name", title: text }, el("bdi", { dir: "ltr" }, text));

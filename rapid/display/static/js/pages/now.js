@@ -15,7 +15,8 @@ import { gently } from "../shared/live.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showHeld, showSources } from "../shared/stream.js";
 import { explainTile, showTile } from "../widgets/tiles.js";
-import { explainVerdict, insteadOf, showBefore, showVerdict } from "../widgets/verdict.js";
+import { explainVerdict, insteadOf, markOutdated, showBefore, showVerdict } from "../widgets/verdict.js";
+import { currentHeadline } from "../shared/advice.js";
 import { withOverride } from "../shared/override.js";
 import { EvidencePanel } from "../widgets/evidence_panel.js";
 import { NightTimeline } from "../widgets/night_timeline.js";
@@ -52,7 +53,7 @@ const plane = new FocalPlane($("#plane"), camera, {
 });
 const menu = new MetricMenu($("#metric"), camera, (key) => {
   plane.setMetric(key);
-  drawLegend($("#legend"), shown?.detectors ?? [], key);
+  drawLegend($("#legend"), shown?.detectors ?? [], key, plane.faults);
 });
 const frame = new PlaneFrame($("#plane-frames"), plane, {
   frame: new URLSearchParams(location.search).get("frame"),
@@ -122,9 +123,10 @@ function showHeader() {
 }
 
 function showJudgement() {
-  const said = shown ? withOverride(shown.row.headline, observed[shown.row.exposure_id]) : headline;
+  const said = shown ? withOverride(currentHeadline(shown.row), observed[shown.row.exposure_id]) : headline;
   const old = follows && stream && shown ? lastTooOld(Date.now() + stream.offsetMs) : null;
   showVerdict(old ? insteadOf(said, shown.row, old) : said, problem, shown?.row);
+  markOutdated(shown?.row);
   showBefore(order, old ? null : shown?.row);
   showObserver(shown?.row, observed);
   evidence.show(shown);
@@ -143,7 +145,8 @@ function showTiles() {
   const row = shown?.row;
   boxes.forEach((box, at) => {
     box.hidden = (tiles[at].is_optional || isImported(row) || (tiles[at].id === "focus" && (isSingleCcd || order.some((one) => one.version)))) && !isMeasured(tiles[at]);
-    showTile(box, tiles[at], row, camera.goals);
+    const needs = order.some((one) => one.metrics.star_focus_offset_um) && tiles[at].id === "focus" ? "" : tiles[at].needs; // stars can tell the focus too
+    showTile(box, { ...tiles[at], needs }, row, camera.goals);
   });
   $("#tiles").style.setProperty("--n-tiles", boxes.filter((box) => !box.hidden).length);
   showPipeline(row);
@@ -234,12 +237,13 @@ function showMosaic() {
 
 function showPlane() {
   const cells = shown?.detectors ?? [];
+  plane.faults = shown?.row.faults ?? {};
   plane.unread = new Set(shown?.row.not_read_out);
   menu.offer(cells, shown?.row.image_type);
   plane.quantity = menu.key ? quantityOf(menu.key, camera) : null;
   plane.setCells(cells);
   frame.show(shown?.row ?? null);
-  drawLegend($("#legend"), cells, menu.key);
+  drawLegend($("#legend"), cells, menu.key, plane.faults);
 }
 
 /** Update everything for another exposure. */
@@ -296,8 +300,9 @@ function merge(update) {
   const before = menu.key;
   menu.offer(shown.detectors, shown.row.image_type);
   if (menu.key !== before) plane.quantity = menu.key ? quantityOf(menu.key, camera) : null;
+  plane.faults = update.row.faults;
   plane.update(update.cells.filter((cell) => cells.get(cell.detector) === cell));
-  drawLegend($("#legend"), shown.detectors, menu.key);
+  drawLegend($("#legend"), shown.detectors, menu.key, plane.faults);
   if (update.products) {
     shown.products = update.products;
     showMosaic();
@@ -387,6 +392,7 @@ async function loadNight() {
   timeline.annotate({ twilight: night.twilight });
   if (shown && rows.has(shown.row.exposure_id) && !shown.row.version) rows.set(shown.row.exposure_id, shown.row);
   sortRows();
+  showTiles();
   showNight();
   loadStory();
 }

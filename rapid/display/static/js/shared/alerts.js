@@ -58,8 +58,9 @@ export function formatTime(iso) {
 
 /** @param {Alert} alert */
 export function formatPeriod({ begun_at: start, over_at: end }) {
-  if (!end) return `since ${formatTime(start)} UTC`;
-  return `${[...new Set([formatTime(start), formatTime(end)])].join(" to ")} UTC`;
+  // These are the times of the alert. Its text says when the problem began.
+  if (!end) return `raised ${formatTime(start)} UTC`;
+  return `raised ${formatTime(start)}, ended ${formatTime(end)} UTC`;
 }
 
 /**

@@ -8,6 +8,8 @@
  * @property {string} qualifier
  * @property {string} reason
  * @property {string} advice
+ * @property {string[]} also
+ * @property {string[]} further_advice
  * @property {?string} cause
  * @property {boolean} is_plain
  */
@@ -22,6 +24,8 @@
  * @property {number} version
  * @property {string} image_type
  * @property {boolean} is_sky
+ * @property {boolean} is_for_focus
+ * @property {Record<string, string>} faults
  * @property {string} pipeline
  * @property {number} place
  * @property {?string} file_name
@@ -74,6 +78,8 @@
  * @property {string} kind
  * @property {{requirement: string, title: string, value: ?number, limit: number, is_upper: boolean, unit: string, judgement: string, source: string}[]} checks
  * @property {Component[]} components
+ * @property {string} component_names
+ * @property {string} amplifier_names
  * @property {?number} focus_correction_um
  */
 

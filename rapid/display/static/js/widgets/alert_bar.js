@@ -1,6 +1,6 @@
 // The bar on every page with the most urgent firing alert.
 
-import { describeResponse, formatTime, isCalling, nameProblem, nameState } from "../shared/alerts.js";
+import { describeResponse, formatPeriod, isCalling, nameProblem, nameState } from "../shared/alerts.js";
 import { boot, el, getJSON } from "../shared/dom.js";
 import { makeAlertButtons, showRelatedAlerts } from "./alert_list.js";
 import { notify, RANKS, sound } from "./alertsound.js";
@@ -38,8 +38,7 @@ function show(bar, alerts) {
   bar.hidden = !alert;
   if (!alert) return;
   const { trouble } = alert;
-  // The text may say since when the problem lasts, which is earlier than the alert.
-  const period = `raised ${formatTime(alert.begun_at)} UTC`;
+  const period = formatPeriod(alert);
   bar.dataset.state = isCalling(alert) ? trouble.severity : "quiet";
   const isBrief = isToldByPage(alert);
   const nExposures = trouble.exposures.length > 1 ? `, ${trouble.exposures.length} exposures` : "";

@@ -3,21 +3,16 @@
 import { el, fit, paintable, theme } from "../shared/dom.js";
 import { detectorOutline, enclose, fitFrame } from "../shared/focal_plane_frame.js";
 
-/** @import { Camera, Component } from "../shared/types.js" */
-
-/** @param {Component} component */
-export const componentName = ({ detector_name: detector, amplifier }) =>
-  amplifier ? `${detector} ${amplifier}` : detector;
+/** @import { Camera, Evidence } from "../shared/types.js" */
 
 /**
  * Return the elements of the map and its caption.
- * @param {Component[]} components
+ * @param {Evidence} evidence
  * @param {Camera} camera
  * @param {?string} mosaicUrl
  * @returns {HTMLElement[]}
  */
-export function makeComponentMap(components, camera, mosaicUrl) {
-  const names = components.map(componentName).join(", ");
+export function makeComponentMap({ components, component_names: names }, camera, mosaicUrl) {
   const affected = camera.detectors.filter(({ name }) =>
     components.some((component) => component.detector_name === name),
   );

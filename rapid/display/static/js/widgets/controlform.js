@@ -207,7 +207,7 @@ export class ControlForm {
     $("#pattern-names").replaceChildren(...patterns.filter((one) => !one.needs_arguments && one.sizes)
       .map((one) => el("option", { value: one.name }, `${one.description}, ${one.sizes.join(" or ")} CCDs`)),
       ...patterns.filter((one) => one.needs_arguments).map((one) => el("option", { value: one.usage }, one.description)));
-    $("#common-patterns").replaceChildren(...patterns.filter((one) => !one.needs_arguments && one.sizes?.some(Boolean)).map((one) => el("span", { class: "chip" },
+    $("#common-patterns").replaceChildren(...patterns.filter((one) => !one.needs_arguments && !one.same_as && one.sizes?.some(Boolean)).map((one) => el("span", { class: "chip" },
       el("button", { type: "button", title: one.description, onclick: () => this.usePattern(one.name) }, one.name, el("span", { class: "dim" }, ` ${one.sizes.join("/")}`)))));
   }
 

@@ -93,7 +93,7 @@ export class EvidencePanel {
       for (const content of [this.content, this.fwhmMap]) content?.fill(() => [placeholder(text)]);
       return;
     }
-    if (row.is_sky && !isImported(row)) this.fwhmMap?.fill(() => makeFieldMap(row.exposure_id, "fwhm"));
+    if (row.is_sky && !isImported(row)) this.fwhmMap?.fill(() => makeFieldMap(row, "fwhm"));
     await this.content.fill(async () => {
       /** @type {Evidence} */
       const evidence = await getJSON(`/api/exposures/${row.exposure_id}/evidence`);
@@ -126,9 +126,9 @@ export class EvidencePanel {
       button.setAttribute("aria-pressed", String(button.value === kind));
     }
     if (kind === "stars") return makeStarStamps(exposure.row.exposure_id);
-    if (kind === "transparency" || kind === "fwhm") return makeFieldMap(exposure.row.exposure_id, kind);
+    if (kind === "transparency" || kind === "fwhm") return makeFieldMap(row, kind);
     if (kind === "checks") return makeCheckTable(evidence.checks, this.camera.goals);
     const mosaic = mosaicOf(exposure.products);
-    return makeComponentMap(evidence.components, this.camera, mosaic ? productUrl(exposure.products[mosaic]) : null);
+    return makeComponentMap(evidence, this.camera, mosaic ? productUrl(exposure.products[mosaic]) : null);
   }
 }

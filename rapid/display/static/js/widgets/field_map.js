@@ -3,11 +3,12 @@
 import { ColourScale } from "../shared/colours.js";
 import { el, fit, getJSON, paintable, theme } from "../shared/dom.js";
 import { nameOf } from "../shared/exposure_names.js";
+import { describeFaults, outlineFault } from "../shared/fault_marks.js";
 import { enclose, fitFrame } from "../shared/focal_plane_frame.js";
 import { shownNumber } from "../shared/percent.js";
 import { hasPixelScale } from "../shared/sizes.js";
 
-/** @import { Rectangle } from "../shared/types.js" */
+/** @import { ExposureRow, Rectangle } from "../shared/types.js" */
 /** @typedef {Rectangle & {detector_name: string, value: ?number}} Cell */
 
 const MIN_FWHM_SPAN = 0.3; // as a fraction of the median, so that a uniform field looks uniform
@@ -18,8 +19,9 @@ const MIN_LABELLED_CELL_EM = 3;
  * @param {ColourScale} scale
  * @param {HTMLCanvasElement} canvas
  * @param {(value: number) => string} format
+ * @param {ExposureRow["faults"]} faults
  */
-function draw(cells, scale, canvas, format) {
+function draw(cells, scale, canvas, format, faults) {
   const { context, width, height } = fit(canvas);
   const colours = theme();
   const em = Number.parseFloat(getComputedStyle(canvas).fontSize);
@@ -43,6 +45,9 @@ function draw(cells, scale, canvas, format) {
     context.fillStyle = scale.ink(values[values.length >> 1]);
     context.fillText(format(values[values.length >> 1]), x + w / 2, y + h / 2);
   }
+  for (const name of names.filter((name) => faults[name])) {
+    outlineFault(context, toCanvas(enclose(cells.filter((cell) => cell.detector_name === name))));
+  }
 }
 
 /** @param {Cell[]} cells */
@@ -50,11 +55,11 @@ const sortedValues = (cells) => cells.flatMap(({ value }) => (value === null ? [
 
 /**
  * Return the elements of a map with its colour bar and caption.
- * @param {number} exposureId
+ * @param {ExposureRow} row
  * @param {"fwhm" | "transparency"} quantity
  * @returns {Promise<HTMLElement[]>}
  */
-export async function makeFieldMap(exposureId, quantity) {
+export async function makeFieldMap({ exposure_id: exposureId, faults }, quantity) {
   /** @type {{cells: Cell[], reference_id: ?number}} */
   const { cells, reference_id: referenceId } = await getJSON(`/api/exposures/${exposureId}/evidence/maps/${quantity}`);
   const values = sortedValues(cells);
@@ -73,8 +78,8 @@ export async function makeFieldMap(exposureId, quantity) {
   const format = (value) => shownNumber(value, { key: quantity, decimals: 2 });
   const [title, unit] = isFwhm ? ["FWHM", hasPixelScale() ? "″" : " px"] : ["Transparency", " %"];
   const spread = `${title} ${[...new Set([format(min), format(max)])].join(" to ")}${unit}`;
-  const canvas = el("canvas", { role: "img", "aria-label": `Map of the field: ${spread}` });
-  paintable(canvas, () => draw(cells, scale, canvas, format));
+  const canvas = el("canvas", { role: "img", "aria-label": `Map of the field: ${spread}${describeFaults(faults)}` });
+  paintable(canvas, () => draw(cells, scale, canvas, format, faults));
   const gradient = [0, 0.25, 0.5, 0.75, 1].map((fraction) => `rgb(${scale.at(fraction).join(" ")})`).join(",");
   const bar = el("i", { style: `background: linear-gradient(90deg, ${gradient})` });
   return [

@@ -3,6 +3,7 @@
 
 import { ColourScale } from "../shared/colours.js";
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
+import { describeFaults, outlineFault } from "../shared/fault_marks.js";
 import { shownValue } from "../shared/percent.js";
 import { quantityOf } from "../shared/quantities.js";
 
@@ -17,6 +18,7 @@ export class FocalPlane {
     this.quantity = null;
     this.fits = false; // colours over the values of this image alone
     this.unread = new Set(); // names of CCDs that the camera did not read out
+    this.faults = {}; // by name of the CCD
     this.cursor = null;
     this.zenith = null; // [rad] its direction, clockwise from +y, while the plane is shown as on the sky
     this.born = new Map();
@@ -84,7 +86,7 @@ export class FocalPlane {
     const states = Object.entries(counts).map(([state, count]) => `${count} ${state}`).join(", ") || "no CCDs";
     const what = this.quantity && values.length ? `; ${this.quantity.title} of ${values.length}` : "";
     const turned = this.zenith === null ? "" : ", azimuth to the right and altitude up";
-    this.canvas.setAttribute("aria-label", `Focal plane of ${this.camera.name}${turned}: ${states}${what}`);
+    this.canvas.setAttribute("aria-label", `Focal plane of ${this.camera.name}${turned}: ${states}${what}${describeFaults(this.faults)}`);
   }
 
   /** Scale and offset from focal-plane millimetres (y up) to CSS pixels (y down). */
@@ -176,6 +178,7 @@ export class FocalPlane {
       ? el("div", { class: "state", "data-state": cell.state }, cell.state)
       : el("div", { class: "dim" }, this.unread.has(place.name) ? "not read out by the camera" : "not part of this exposure");
     const lines = [head, state];
+    if (this.faults[place.name]) lines.push(el("div", { class: "error" }, this.faults[place.name]));
     if (cell?.reason) lines.push(el("div", {}, cell.reason));
     const shown = Object.entries(cell?.metrics ?? {}).filter(([, value]) => value !== null);
     const first = shown.findIndex(([key]) => key === this.quantity?.key);
@@ -236,6 +239,9 @@ export class FocalPlane {
       const pad = 0.6;
       const [x, y] = [frame.left + (raft.x0 - pad) * frame.scale, frame.top - (raft.y1 + pad) * frame.scale];
       context.strokeRect(x, y, (raft.x1 - raft.x0 + 2 * pad) * frame.scale, (raft.y1 - raft.y0 + 2 * pad) * frame.scale);
+    }
+    for (const place of this.camera.detectors) {
+      if (this.faults[place.name]) outlineFault(context, this.box(place, frame));
     }
     if (this.cursor !== null) {
       const [x, y, w, h] = this.box(this.places.get(this.cursor), frame);

@@ -69,9 +69,9 @@ export class FocuserPanels {
   }
 
   /** @param {?Focuser} focuser */
-  show(focuser) {
+  show(focuser, isPast = false) {
     $("#advice-panel").hidden = !focuser;
-    if (focuser) this.showAdvice(focuser.advice);
+    if (focuser) this.showAdvice(focuser.advice, isPast);
     const exposures = focuser?.exposures ?? [];
     const ordinary = exposures.filter((one) => !one.is_in_sweep);
     const inFocus = focuser?.in_focus ?? [];
@@ -139,10 +139,10 @@ export class FocuserPanels {
   }
 
   /** @param {Advice} advice */
-  showAdvice(advice) {
+  showAdvice(advice, isPast = false) {
     const [first, ...rest] = advice.message.split(/(?<=\.) /);
-    setText($("#advice"), first);
-    setText($("#advice-basis"), rest.join(" "));
+    setText($("#advice"), isPast ? "The focus at the end of this night" : first);
+    setText($("#advice-basis"), isPast ? `The advice at the time was “${advice.message}”` : rest.join(" "));
     const { position, current_position: current, temperature_c: temperature, temperature_slope: slope } = advice;
     const conditions = [
       advice.physical_filter && `in ${advice.physical_filter}`,

@@ -6,6 +6,7 @@ import { day, span, utcMs } from "../shared/format.js";
 
 let last = $("#boot") ? (boot().last ?? null) : null;
 let said = "";
+let isQuiet = false;
 
 /** Take over what the server knows of the newest image. Messages may come twice, so an older one changes nothing. */
 export function learnLast(found, { anew = false } = {}) {
@@ -33,7 +34,17 @@ export const lastTooOld = (nowMs) => (isObserving() ? tooOld(last, nowMs) : null
 /** No image is expected while the night is paused, or after its end. */
 const isObserving = () => (document.body.dataset.nightState ?? "observing") === "observing";
 
-/** Show the age in the page's head; called every second. Pages hear of a change of minute by the event "imageage". */
+/** Whether the advice on an exposure should still be followed: it is the newest one, and its night goes on. */
+export function isAdviceCurrent(row) {
+  if (last?.exposure_id !== row.exposure_id || last.is_archival) return false;
+  if (!row.is_sky) return true; // calibrations are taken before the night begins
+  return document.body.dataset.nightState !== "ended" && !isQuiet;
+}
+
+/** Whether a later night has begun. */
+export const isPastNight = (dayObs) => last !== null && dayObs !== dayObsOf(last.exposure_id);
+
+/** Show the age in the page's head; called every second. Pages hear of a new minute, image or state of the night by the event "imageage". */
 export function showAge(nowMs) {
   const node = $("#age");
   if (!node) return;
@@ -43,6 +54,8 @@ export function showAge(nowMs) {
   if (last?.is_archival) setText(node, `last image ${day(dayObsOf(last.exposure_id))}`);
   else if (!old) setText(node, last ? `last image ${span(nowMs - utcMs(last.at))} ago` : "no image yet");
   else if (node.textContent !== now) node.replaceChildren(el("b", {}, old.word), `, ${old.was}`);
-  if (now !== said) document.dispatchEvent(new Event("imageage"));
-  said = now;
+  isQuiet = last !== null && ageOf(last, nowMs).state === "quiet";
+  const state = [now, last?.exposure_id, isQuiet, document.body.dataset.nightState === "ended"].join();
+  if (state !== said) document.dispatchEvent(new Event("imageage"));
+  said = state;
 }

@@ -59,16 +59,18 @@ export class MetricMenu {
 const STATES = ["finished", "running", "queued", "waiting", "failed", "quarantined", "superseded", "excluded"];
 
 /** @param key the number that colours the cells; finished detectors without it are shown separately. */
-export function drawLegend(box, cells, key = null) {
+export function drawLegend(box, cells, key = null, faults = {}) {
+  const nFaulty = Object.keys(faults).length;
   const counts = new Map();
   // Wavefront sensors and guiders have other pipelines, and other numbers.
   const pipeline = cells.find((cell) => typeof cell.metrics[key] === "number")?.pipeline;
   const without = key ? cells.filter((cell) => cell.state === "finished" && (!pipeline || cell.pipeline === pipeline) && typeof cell.metrics[key] !== "number").length : 0;
   for (const cell of cells) counts.set(cell.state, (counts.get(cell.state) ?? 0) + 1);
   const shown = STATES.filter((state) => counts.has(state));
-  const text = [...shown.map((state) => `${state} ${counts.get(state)}`), without].join();
+  const text = [...shown.map((state) => `${state} ${counts.get(state)}`), without, nFaulty].join();
   if (box.dataset.text === text) return;
   box.dataset.text = text;
   const plain = without ? [el("span", {}, el("i", { "data-state": "queued" }), `${without} of them not measured`)] : [];
+  if (nFaulty) plain.push(el("span", {}, el("i", { "data-state": "faulty" }), `${nFaulty} of them faulty`));
   box.replaceChildren(...shown.flatMap((state) => [el("span", {}, el("i", { "data-state": state }), `${counts.get(state)} ${detectorStateTitle(state)}`), ...(state === "finished" ? plain : [])]));
 }

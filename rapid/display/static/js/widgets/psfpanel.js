@@ -18,7 +18,9 @@ export class PsfPanel {
     }));
   }
 
-  async show(products) {
+  async show(products, faults) {
+    this.plot.faults = faults;
+    if (this.map) this.apply();
     const key = products?.psf_map;
     this.panel.hidden = !key;
     if (!key || key === this.key) return;

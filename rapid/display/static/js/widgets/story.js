@@ -18,7 +18,7 @@ function chapter(one, onPick) {
   const lost = one.hours ? `, ${formatDuration(one.hours)} of exposure lost` : "";
   return el("article", { class: "chapter" },
     el("button", { class: "plain", title: "Show these exposures in the table", onclick: () => onPick(one.first, one.last) },
-      el("b", { class: "mark", "data-mark": one.n_bad ? "bad" : one.n_usable ? "usable" : "good_but" }, `${time}${text}`), `, ${n} exposure${n === 1 ? "" : "s"}${lost}`),
+      el("b", { class: "mark", "data-mark": one.n_bad ? "bad" : "usable" }, `${time}${text}`), `, ${n} exposure${n === 1 ? "" : "s"}${lost}`),
     el("div", {}, one.pictures.map((picture) => el("a", { href: `/exposure/${picture.exposure_id}`, title: picture.short_name },
       el("img", { src: below(`/thumbnails/${picture.product.split("/").map(encodeURIComponent).join("/")}`), alt: `Exposure ${picture.short_name}`, loading: "lazy" })))));
 }
@@ -28,6 +28,6 @@ export async function showStory(box, dayObs, onPick) {
   const { story: chapters, sentences, targets } = await getJSON(`/api/nights/${dayObs}/digest`);
   const digest = el("p", { class: "digest" }, sentences.join(" "), " ", el("a", { href: `/night/${dayObs}/report` }, "Report"));
   box.hidden = !targets.length;
-  box.replaceChildren(digest, el("div", { class: "chapters" }, chapters.filter((one) => !one.is_secondary).map((one) => chapter(one, onPick))));
+  box.replaceChildren(digest, el("div", { class: "chapters" }, chapters.filter((one) => !one.is_secondary && one.n_bad + one.n_usable > 0).map((one) => chapter(one, onPick))));
   return chapters;
 }

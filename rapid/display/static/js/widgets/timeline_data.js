@@ -33,6 +33,7 @@ const LANE_OF_CAUSE = {
 const MIN_FOCUS_MOVE_UM = 10; // active optics make smaller moves before every exposure
 /** Largest move by which a hexapod keeps the focus while the elevation changes. */
 const MAX_COMPENSATION_UM_PER_DEG = 55;
+const MAX_SLEW_RATIO = 5; // the rate in a much shorter slew is too uncertain
 const MIN_RANGE_FRACTION = 0.3; // of a number's usual range, so that a stable night looks stable
 const MAX_GAP_MS = 30 * 60_000;
 
@@ -195,6 +196,35 @@ const findEnd = ({ row, time }, isByOrder) =>
   time + (isByOrder ? ORDER_STEP_MS / 2 : 1000 * (row.exposure_time_s ?? 0));
 
 /**
+ * @param {ExposureRow} before
+ * @param {ExposureRow} row
+ */
+function measureStep(before, row) {
+  const move = row.focus_z_mm === null || before.focus_z_mm === null ? 0 : 1000 * (row.focus_z_mm - before.focus_z_mm);
+  return { move, slewDeg: (row.elevation_deg ?? 0) - (before.elevation_deg ?? 0) };
+}
+
+/**
+ * Return the correction of the focus in one step between exposures [µm]; 0 if there was none.
+ * A hexapod also follows the elevation. That part is left out if the neighbouring steps show its rate.
+ * @param {{move: number, slewDeg: number}[]} steps
+ * @param {number} index
+ * @param {boolean} hasHexapod
+ */
+function findFocusMove(steps, index, hasHexapod) {
+  const { move, slewDeg } = steps[index];
+  const maxRate = hasHexapod ? MAX_COMPENSATION_UM_PER_DEG : 0;
+  if (Math.abs(move) < MIN_FOCUS_MOVE_UM + maxRate * Math.abs(slewDeg)) return 0;
+
+  const rates = [steps[index - 1], steps[index + 1]]
+    .filter((step) => step && Math.abs(slewDeg) < MAX_SLEW_RATIO * Math.abs(step.slewDeg))
+    .map((step) => step.move / step.slewDeg)
+    .filter((rate) => Math.abs(rate) < maxRate);
+  const meanRate = rates.reduce((sum, rate) => sum + rate / rates.length, 0);
+  return move - meanRate * slewDeg;
+}
+
+/**
  * Return focus moves, filter changes, new calibs and the observers' notes.
  * @param {TimedRow[]} rows
  * @param {LogEntry[]} entries
@@ -204,18 +234,16 @@ export function findEvents(rows, entries, stepMm, hasHexapod = false) {
   /** @type {NightEvent[]} */
   const events = [];
   const sky = rows.filter(({ row }) => row.is_sky && !isSweep(row));
+  const steps = sky.slice(1).map(({ row }, index) => measureStep(sky[index].row, row));
   sky.slice(1).forEach(({ row, time }, index) => {
     const before = sky[index].row;
     const between = time - Math.min((time - sky[index].time) / 4, 60_000);
-    const move =
-      row.focus_z_mm === null || before.focus_z_mm === null ? 0 : 1000 * (row.focus_z_mm - before.focus_z_mm);
     const filter = row.physical_filter;
     if (filter && filter !== before.physical_filter) {
       events.push({ time: between, kind: "filter", label: filter, text: `Filter changed to ${filter}` });
     }
-    const slewDeg = Math.abs((row.elevation_deg ?? 0) - (before.elevation_deg ?? 0));
-    const compensation = hasHexapod ? MAX_COMPENSATION_UM_PER_DEG * slewDeg : 0;
-    if (Math.abs(move) >= MIN_FOCUS_MOVE_UM + compensation) {
+    const move = findFocusMove(steps, index, hasHexapod);
+    if (move) {
       const size = stepMm ? `${number(move / (1000 * stepMm), 0)} steps` : `${number(move, 0)} µm`;
       const amount = `${move > 0 ? "+" : ""}${size}`;
       events.push({ time: between, kind: "focus", label: `focus moved ${amount}`, text: `Focus moved by ${amount}` });

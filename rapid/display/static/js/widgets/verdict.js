@@ -1,5 +1,6 @@
 // The verdict on an exposure: word, reason and advice. A click shows the evidence.
 
+import { isOutdated } from "../shared/advice.js";
 import { $, el, elsewhere, getJSON, setText } from "../shared/dom.js";
 import { markOf, number } from "../shared/format.js";
 import { isPercent, shownValue } from "../shared/percent.js";
@@ -22,6 +23,9 @@ export function insteadOf(said, row, { mark, word }) {
   const advice = mark === "late" ? "If the camera is exposing, find out why its files do not arrive." : "";
   return { ...said, mark, word, grade: word, qualifier: "", reason, advice, so_far: null, also: [], unchecked: [], missing: [] };
 }
+
+/** Hide the focus correction beside the banner once it is outdated. */
+export const markOutdated = (row) => $("#verdict").toggleAttribute("data-outdated", isOutdated(row));
 
 /** Paint the banner and the tab's title. `problem` is the reason why the next image would not be processed. */
 export function showVerdict(headline, problem = null, row = null) {
@@ -82,17 +86,18 @@ export const limitOf = (check) => `${check.is_upper ? "at most" : "at least"} ${
 export const levelOf = (level, { requirement, unit }) => shownValue(level, { requirement, unit, decimals: digitsOf(level) });
 const table = (rows, head) => el("table", { class: "evidence" }, head && el("tr", {}, head.map((word) => el("th", { scope: "col" }, word))), rows.map((row) => el("tr", {}, row.map((cell) => el("td", {}, cell)))));
 
-function causeOf(cause, meaning) {
+function causeOf(cause, meaning, isPast) {
+  const advice = meaning?.todo && (cause.advice || meaning.todo); // only for a missed requirement
   return el("section", {},
     el("h2", { class: "subhead" }, meaning?.is_minor ? `${cause.text} (usual for this camera and filter)` : cause.text),
     meaning && el("p", {}, meaning.meaning),
-    meaning?.todo && el("p", { class: "todo" }, cause.advice || meaning.todo), // only for a missed requirement
+    advice && (isPast ? el("p", { class: "dim" }, `The advice at the time was “${advice}”`) : el("p", { class: "todo" }, advice)),
     table(cause.evidence.map((one) => [one.what, measured(one)])),
     meaning?.link && el("p", {}, el("a", { href: elsewhere(meaning.link), target: "_blank", rel: "noopener" }, `${meaning.title}: troubleshooting page`)));
 }
 
 /** The evidence of a verdict, as the body of a dialog or a panel. A panel above pictures folds the requirements, if there are causes to show. */
-export function evidence({ headline, verdict, explanations }, { isFolded = false, goals = {} } = {}) {
+export function evidence({ headline, verdict, explanations }, { row = null, isFolded = false, goals = {} } = {}) {
   const meaning = new Map(explanations.map((one) => [one.kind, one]));
   if (!verdict) return [el("p", {}, headline.reason || "There is no verdict yet."), headline.advice && el("p", { class: "todo" }, headline.advice)].filter(Boolean);
   const checks = verdict.checks.map((check) => [
@@ -106,7 +111,7 @@ export function evidence({ headline, verdict, explanations }, { isFolded = false
     ...section("Goals, which do not affect the grade", aims, table(aims)),
     ...section("Not measured", verdict.not_measured, table(verdict.not_measured.map((one) => [one.what, one.why]))),
   ];
-  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaning.get(cause.kind)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaning.get(cause.kind)));
+  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaning.get(cause.kind)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaning.get(cause.kind), isOutdated(row)));
   const [reported, minor] = [causes(false), causes(true)];
   return [
     ...reported,
@@ -130,7 +135,12 @@ export async function explainVerdict(row, headline, goals) {
   dialog.showModal();
   if (!row) return body.replaceChildren(el("p", { class: "todo" }, headline.advice));
   try {
-    body.replaceChildren(...evidence(await getJSON(`/api/exposures/${row.exposure_id}/verdict`), { goals }));
+    const found = await getJSON(`/api/exposures/${row.exposure_id}/verdict`);
+    const show = () => body.replaceChildren(...evidence(found, { row, goals }));
+    const retire = () => isOutdated(row) && $(".todo", body) && show();
+    show();
+    document.addEventListener("imageage", retire);
+    dialog.addEventListener("close", () => document.removeEventListener("imageage", retire));
   } catch (error) {
     body.replaceChildren(el("p", { class: "error" }, error.message));
   }

@@ -6,7 +6,6 @@ import { errorMessage, find } from "../shared/find.js";
 import { number } from "../shared/format.js";
 import { copyText } from "../viewer/share.js";
 import { askForChange, showNotice } from "./change_dialog.js";
-import { componentName } from "./component_map.js";
 
 /** @import { Component, Evidence, ExposureRow } from "../shared/types.js" */
 
@@ -57,15 +56,16 @@ export function mountFaultReport(rowOf) {
 /**
  * Ask for confirmation and a reason, then exclude amplifiers from the next exposure on.
  * @param {Component[]} amplifiers
+ * @param {string} names
  * @param {ExposureRow} row
  * @param {() => void} onDone
  */
-function askToExclude(amplifiers, row, onDone) {
+function askToExclude(amplifiers, names, row, onDone) {
   const suggestion = `Faulty in exposure ${row.name}`;
   const reason = el("input", { id: "exclude-reason", maxlength: 500, required: true, value: suggestion });
   const targets = amplifiers.map(({ detector_name: detector, amplifier }) => `${detector}/${amplifier}`);
   askForChange({
-    title: `Exclude ${amplifiers.map(componentName).join(", ")}?`,
+    title: `Exclude ${names}?`,
     note: "The exclusion starts with the next exposure. The Log page lists it, with a link to end it.",
     fields: [["Reason", reason]],
     actions: [["Exclude", () => change("POST", "/api/exclusions", { targets, reason: reason.value }).then(onDone)]],
@@ -78,13 +78,13 @@ function askToExclude(amplifiers, row, onDone) {
  * @param {ExposureRow} row
  * @returns {HTMLElement[]}
  */
-export function makeActions({ components, focus_correction_um: correctionUm }, row) {
+export function makeActions({ components, amplifier_names: names, focus_correction_um: correctionUm }, row) {
   const buttons = correctionUm === null ? [] : [makeCopyButton(correctionUm)];
   const amplifiers = components.filter((component) => component.amplifier);
   if (!amplifiers.length) return buttons;
   const label = amplifiers.length === 1 ? "Exclude this amplifier…" : `Exclude ${amplifiers.length} amplifiers…`;
   const exclude = el("button", { type: "button", id: "exclude-amplifiers" }, label);
   const showDone = () => Object.assign(exclude, { disabled: true, textContent: "Excluded" });
-  exclude.addEventListener("click", () => askToExclude(amplifiers, row, showDone));
+  exclude.addEventListener("click", () => askToExclude(amplifiers, names, row, showDone));
   return [...buttons, exclude];
 }

@@ -3,6 +3,7 @@
 
 import { ColourScale } from "../shared/colours.js";
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
+import { describeFaults, strokeFault } from "../shared/fault_marks.js";
 import { number } from "../shared/format.js";
 import { formatSize, sizeUnit } from "../shared/sizes.js";
 import { pluralize } from "../shared/titles.js";
@@ -12,7 +13,7 @@ const PART = 0.05; // its length as a fraction of the focal plane's width
 
 export class WhiskerPlot {
   constructor(canvas, camera, { onScale = () => {} } = {}) {
-    Object.assign(this, { canvas, camera, onScale, map: null, isAltaz: false });
+    Object.assign(this, { canvas, camera, onScale, map: null, isAltaz: false, faults: {} });
     this.names = new Map(camera.detectors.map((place) => [place.id, place.name]));
     this.paint = paintable(canvas, () => this.draw());
     canvas.setAttribute("role", "img");
@@ -31,7 +32,7 @@ export class WhiskerPlot {
     const sizes = (map?.whiskers ?? []).map((whisker) => whisker.fwhm_arcsec);
     this.colours = new ColourScale(sizes, {});
     this.onScale(this.colours, { title: "FWHM", unit: sizeUnit(), decimals: 2 }, null);
-    this.canvas.setAttribute("aria-label", `PSF ellipticity in the ${this.isAltaz ? "alt-az" : "camera"} frame, ${pluralize(sizes.length, "position")}`);
+    this.canvas.setAttribute("aria-label", `PSF ellipticity in the ${this.isAltaz ? "alt-az" : "camera"} frame, ${pluralize(sizes.length, "position")}${describeFaults(this.faults)}`);
     this.paint();
   }
 
@@ -63,11 +64,12 @@ export class WhiskerPlot {
     const { scale, reach, to } = this.frame(width, height);
     context.strokeStyle = look.line;
     context.lineWidth = 0.75;
-    for (const { x_mm: x, y_mm: y, width_mm: w, height_mm: h } of this.camera.detectors) {
+    for (const { name, x_mm: x, y_mm: y, width_mm: w, height_mm: h } of this.camera.detectors) {
       context.beginPath();
       for (const [dx, dy] of [[-1, -1], [1, -1], [1, 1], [-1, 1]]) context.lineTo(...to(x + (dx * w) / 2, y + (dy * h) / 2));
       context.closePath();
-      context.stroke();
+      if (this.faults[name]) strokeFault(context);
+      else context.stroke();
     }
     const longest = PART * 2 * reach * scale;
     this.spots = [];

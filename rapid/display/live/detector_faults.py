@@ -1,0 +1,24 @@
+"""Say what a verdict has found wrong with each CCD, for the maps of the focal plane and the table of CCDs."""
+
+from collections import defaultdict
+
+from payloads.verdict.causes import CauseGroup, CauseKind
+from payloads.verdict.formatting import format_names
+from payloads.verdict.verdict import Cause, Verdict
+
+
+def describe_detector_faults(verdict: Verdict | None) -> dict[str, str]:
+    """Return the faults of the camera by the name of the CCD. A missing CCD is left out, because its state shows that."""
+    faults = defaultdict(list)
+    for cause in verdict.causes_to_correct if verdict else ():
+        if cause.kind.spec.group is CauseGroup.CAMERA and cause.kind is not CauseKind.MISSING_DETECTORS:
+            for detector, names in _group_by_detector(cause).items():
+                faults[detector].append(f"{cause.kind.spec.title}: {format_names(names, limit=None)}")
+    return {detector: "; ".join(texts) for detector, texts in faults.items()}
+
+
+def _group_by_detector(cause: Cause) -> dict[str, list[str]]:
+    groups = defaultdict(list)
+    for name in cause.components:
+        groups[name.partition(" ")[0]].append(name)
+    return groups
