@@ -126,6 +126,7 @@ metrics:
   best_focus_position: {title: Best focuser position, decimals: 0, description: "Best focus in the unit of the focuser."}
   focuser_unit: {title: Unit of the focuser, description: "Steps or µm, as in the camera's definition."}
   best_focus_error_mm:
+    description: "Uncertainty of the best focus position."
     decimals: 3
     rubintv: {wavefront: {name: Best focus error (mm), digits: 3}}
   transparency:

@@ -26,6 +26,7 @@ from rapid.judging.hindsight import Hindsight
 from rapid.reports.corrections import observer_verdicts
 from rapid.reports.handover import make_handover, read_exclusions
 from rapid.reports.report_models import FailureCount, MissingReport, NightReport, Regraded
+from rapid.stores.alerts.models import Alert
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.models import collect_flags
@@ -86,7 +87,7 @@ def night_report(
     for statistic in quality_statistics:
         if statistic.physical_filter is None and statistic is not all_filter_statistics[statistic.quantity]:
             statistic.physical_filter = "no filter"
-    alerts = AlertStore(results.engine).of_night(camera, day_obs)[::-1]
+    alerts = [_word_for_later(alert) for alert in AlertStore(results.engine).of_night(camera, day_obs)[::-1]]
     exclusions = read_exclusions(ExclusionStore(results.engine), camera, day_obs, night.exposures, now=now)
     return NightReport(
         **dict(digest),
@@ -213,3 +214,8 @@ def _night_of_calib(calib: CalibRecord) -> int:
 
 def _night_of_raw(raw: QuarantineRecord) -> int:
     return exposure_id_to_day_obs(raw.exposure) if raw.exposure is not None else day_obs_at(as_utc(raw.quarantined_at))
+
+
+def _word_for_later(alert: Alert) -> Alert:
+    """Return an alert without a verdict's order, because a report is still read after the next exposure."""
+    return alert.as_history() if alert.problem.quantity == "verdict" else alert

@@ -189,9 +189,9 @@ class Alert(FrozenModel):
             problem = problem.model_copy(update={"severity": self.problem.severity})
         return self.model_copy(update={"trouble": problem, **changes})
 
-    def without_outdated_action(self) -> "Alert":
-        """Return the alert as people may see it. Once it has stopped firing, its action is history."""
-        return self if self.is_open else self.model_copy(update={"trouble": self.problem.as_history()})
+    def as_history(self) -> "Alert":
+        """Return the alert with its action in the past tense."""
+        return self.model_copy(update={"trouble": self.problem.as_history()})
 
     def reopened(self, problem: AlertCondition, *, now: datetime) -> "Alert":
         """Return the alert firing again, with the severity of the relapse."""

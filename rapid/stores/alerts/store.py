@@ -68,8 +68,7 @@ class AlertStore(SqlStore):
                     alert = stored.continued(problem, now=now)
                 else:
                     resolution = (resolutions or {}).get(stored.problem.key)
-                    alert = stored.model_copy(update={"over_at": now, "resolution": resolution})
-                    alert = alert.without_outdated_action()
+                    alert = stored.model_copy(update={"over_at": now, "resolution": resolution}).as_history()
                 if alert != stored:
                     changed.append(_replace(connection, alert))
             for problem in problems_by_key.values():
@@ -242,4 +241,5 @@ def _row_to_alert(row: sa.Row[Any]) -> Alert:
     document |= {name: details[name] for name in ALERT_DETAIL_FIELDS if name in details}
     document["trouble"] |= {name: details[name] for name in PROBLEM_DETAIL_FIELDS if name in details}
     document["trouble"]["readings"] = row.readings or ()
-    return Alert.model_validate({**document, "id": row.id}).without_outdated_action()
+    alert = Alert.model_validate({**document, "id": row.id})
+    return alert if alert.is_open else alert.as_history()  # Earlier releases left the action in a resolved alert.

@@ -21,7 +21,9 @@ class VerifiedItemView(NoExtraFieldsModel):
     n_finished: int = Field(description="Number of detectors that have been processed.")
     n_expected: int = Field(description="Number of detectors that are to be processed.")
     outcome: str | None = Field(default=None, description="pass, warn, fail or not_measured; null if not verified.")
-    n_unconfirmed: int = Field(default=0, description="Number of masters of this build that await a confirmation.")
+    unconfirmed: list[int] = Field(
+        default_factory=list, description="In a night's list: the detectors whose master awaits a confirmation."
+    )
     n_failed_amps: int | None = None
     failures: list[str] = Field(default_factory=list, description='First failures, as "R22_S11 C00 NOISE".')
     warnings: str = Field(default="", description='Tests that warn, with their counts: "NOISE 3".')

@@ -5,13 +5,17 @@ from collections.abc import Iterable
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.display.live.detector_faults import list_camera_faults
 from rapid.stores.results.models import ExposureSummary
 
 
 def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kinds: Iterable[str]) -> str:
     """Return the sentence. Only the newest exposure or master of each kind and filter counts, so a repetition mends it."""
     newest: dict[str, Verdict] = {}
+    fault_on_sky = ""
     for summary in sorted(summaries, key=lambda one: (one.exposure, is_calib_build_pipeline(one.pipeline))):
+        if summary.is_sky and summary.verdict:
+            fault_on_sky = ". ".join(cause.text for cause in list_camera_faults(summary.verdict))
         # The exposures of a surprising series say more than its master, which agrees with them.
         is_telling = summary.pipeline.endswith(summary.image_type) and "calib_change" not in summary.metrics
         if (
@@ -31,6 +35,8 @@ def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kind
     for name, verdict in newest.items():
         if verdict.judgement is Judgement.CANNOT_TELL:
             return f"It is not known whether the camera is ready, because the last {name} is not fully verified."
+    if fault_on_sky:
+        return f"The calibrations have passed, but the last exposure of the sky shows a fault. {fault_on_sky}."
     if kinds := " and ".join(sorted(set(unconfirmed_kinds))):
         return f"The camera is ready with its earlier calibs, while the new {kinds} must still be confirmed by the sky."
     for name, verdict in newest.items():

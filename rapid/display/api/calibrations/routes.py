@@ -1,7 +1,6 @@
 """HTTP routes with verification results and master calibs for the Calibrations page."""
 
 import asyncio
-from collections import Counter
 from datetime import UTC, datetime
 from typing import Annotated
 
@@ -71,10 +70,10 @@ def calibration_routes(archive: NightArchive) -> APIRouter:
         )
         exposure_ids = {summary.exposure for summary in summaries}
         unconfirmed = [one for one in rejected if one.standing.awaits_sky and one.build_exposure in exposure_ids]
-        n_unconfirmed = Counter((calib.build_exposure, calib.kind) for calib in unconfirmed)
         for item in verified_items:
             if item.is_master:
-                item.n_unconfirmed = n_unconfirmed[item.exposure_id, item.kind]
+                of_kind = (calib for calib in unconfirmed if calib.kind == item.kind)
+                item.unconfirmed = [calib.detector for calib in of_kind if calib.build_exposure == item.exposure_id]
         return CalibrationNight(
             readiness=describe_readiness(summaries, unconfirmed_kinds=(calib.kind for calib in unconfirmed)),
             day_obs=day_obs,

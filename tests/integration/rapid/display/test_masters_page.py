@@ -7,8 +7,12 @@ import pytest
 from playwright.sync_api import expect
 from pydantic import SecretStr
 
+from payloads.verdict.verdict import CauseKind, Judgement, Verdict
+from rapid.definitions.calib_admission import Admission, Standing
 from rapid.stores.results.models import CalibRecord, CalibState
+from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS
+from tests.integration.rapid.display.test_observer_pages import make_verdict
 from tests.integration.rapid.display.test_requests_page import TOKEN, RequestServerThread
 
 pytestmark = pytest.mark.browser
@@ -143,3 +147,25 @@ def test_exposures_are_excluded_manually_and_by_a_previewed_rule(open_page, stag
     expect(page.locator("dialog [role=status]")).to_contain_text("It matches nothing so far")
     page.get_by_role("button", name="Add rule", exact=True).click()
     expect(page.locator("#left-out")).to_contain_text("bias_mean_adu > 5")
+
+
+def test_a_phone_shows_an_unconfirmed_master_and_a_later_fault_as_such(open_page, stage, serve):
+    passed = {"image_type": "bias", "metrics": {"verify_outcome": "pass"}, "verdict": Verdict(judgement=Judgement.GOOD)}
+    build = write_summary(stage, 1, pipeline="build_bias", **passed)
+    write_summary(
+        stage, 2, metrics={}, verdict=make_verdict(CauseKind.DEAD_AMPS, 0.8, 1.0, components=("R22_S11 C00",))
+    )
+    record = CalibRecord(
+        calib_id=CALIB, camera=stage.camera.name, detector=4, kind="bias", valid_from=datetime(2026, 11, 20, 20),  # noqa: DTZ001 - TAI
+        version=1, path="b.fits", sha256="b", created_at=datetime.now(UTC), outcome="pass", state=CalibState.REJECTED,
+        build_exposure=build.exposure, admission=Admission(standing=Standing.UNCONFIRMED),
+    )  # fmt: skip
+    stage.results.add_calib(lambda _: record)
+
+    page = open_page(f"{serve(stage.settings)}/calibrations", width=390, height=844)
+    expect(page.locator("#readiness")).to_contain_text("the last exposure of the sky shows a fault")
+    expect(page.locator("#subjects .outcome")).to_have_text("unconfirmed")
+    expect(page.get_by_text("awaits confirmation")).to_be_in_viewport(ratio=1)
+    expect(page.locator("#legend")).to_contain_text("unconfirmed: 1 CCD")
+    page.get_by_role("button", name=re.compile("^CCDs of bias")).click()
+    assert page.locator("#masters").evaluate("table => table.parentNode.scrollWidth <= table.parentNode.clientWidth")

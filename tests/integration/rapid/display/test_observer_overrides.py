@@ -30,9 +30,9 @@ def test_one_click_overrides_a_verdict_on_every_page_and_in_the_report(open_page
     page.goto(f"{url}/night/20261120")
     chapters = page.locator("#story .chapter")
     expect(chapters).to_have_count(2)
-    expect(chapters.first).to_contain_text("03:00 defocus, 1 exposure")
-    expect(chapters.first.get_by_role("img")).to_have_js_property("naturalWidth", 160)
-    chapters.last.get_by_role("button").click()
+    expect(chapters.last).to_contain_text("03:00 defocus, 1 exposure")
+    expect(chapters.last.get_by_role("img")).to_have_js_property("naturalWidth", 160)
+    chapters.first.get_by_role("button").click()
     expect(page.locator("#table tbody tr[data-id]")).to_have_count(1)
     expect(page.locator("#table tbody")).to_contain_text("000002")
 

@@ -163,6 +163,7 @@ def test_a_faulty_ccd_is_marked_and_no_pattern_is_offered_twice(open_page, url):
     expect(page.locator("#detectors tr[data-detector='4']")).to_contain_text("Dead amplifier: R22_S11 C00")
 
     page.goto(f"{url}/control")
+    expect(page.locator("#legend-faulty")).to_be_visible()
     expect(page.locator("#common-patterns button", has_text=re.compile(" 9$"))).to_have_text(["all 9"])
 
 

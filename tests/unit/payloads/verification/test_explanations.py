@@ -70,3 +70,14 @@ def test_every_test_of_a_calibration_exposure_has_its_own_explanation(kind):
         finding, action = explain_test(result, kind)
         assert not finding.startswith("The measured value"), test
         assert action.endswith(".")
+
+
+def test_a_noisy_amplifier_is_named_although_more_amplifiers_fail_another_test():
+    verification = make_verification("NOISE", Outcome.FAIL, -0.3, -0.25)
+    verification.amps["C00"]["READ_NOISE"] = Measurement(value=8.12, outcome=Outcome.FAIL)
+    verification.limits["READ_NOISE"] = Limits(error=Interval(high=2.0))
+    result = SimpleNamespace(detector_name="R22_S11", metrics={}, verification=verification.to_stored())
+    report = report_exposure(
+        [result], camera=load_camera("LSSTCam"), thresholds=load_thresholds(), unverified_detectors={}
+    )
+    assert report.metrics["verify_finding"].startswith("Noisy amplifier. The read noise is 8.12 times")

@@ -25,7 +25,7 @@ let detector = onlyCcd ?? (query.has("detector") ? Number(query.get("detector"))
 const plane = new VerdictPlane($("#plane"), data.camera, { onPick: (id) => pickDetector(id) });
 const keyOf = (subject) => `${subject.exposure_id}:${subject.pipeline}`;
 const word = (outcome) => el("span", { class: "outcome", "data-outcome": outcome ?? "none" }, wordOf(outcome));
-const outcomeOf = (subject) => (subject.n_unconfirmed && subject.outcome !== "fail" ? "unconfirmed" : subject.outcome);
+const outcomeOf = (subject) => (subject.unconfirmed.length && subject.outcome !== "fail" ? "unconfirmed" : subject.outcome);
 const UNCONFIRMED = "It differs from the calib in use, and awaits confirmation.";
 const title = (subject) => `${subject.kind}${subject.physical_filter && subject.kind === "flat" ? ` ${subject.physical_filter}` : ""}${subject.is_master ? ", master calib" : ""}`;
 
@@ -55,7 +55,7 @@ function showSubjects() {
     el("tbody", {}, subjects.length ? subjects.map((subject) => el("tr", { "data-key": keyOf(subject), "aria-selected": String(keyOf(subject) === chosen), style: "cursor:pointer", onclick: ({ target }) => target.closest("button") || choose(keyOf(subject)) },
       el("td", {}, el("button", { type: "button", class: "plain", "aria-label": `Show ${title(subject)} ${subject.short_name}`, onclick: () => choose(keyOf(subject)) }, subject.short_name)),
       el("td", {}, title(subject)), el("td", {}, clock(taiMs(subject.begin))), el("td", {}, `${subject.n_finished}/${subject.n_expected}`), el("td", {}, word(outcomeOf(subject))),
-      el("td", { class: "wrap", title: subject.failures.join(", ") }, subject.n_failed_amps ? `${subject.n_failed_amps} amplifier${subject.n_failed_amps === 1 ? "" : "s"}: ${testTitle(subject.failures.slice(0, 3).join(", "))}${subject.failures.length > 3 ? " …" : ""}` : subject.n_unconfirmed ? UNCONFIRMED : testTitle(subject.warnings)))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No calibration exposures this night"))));
+      el("td", { class: "wrap", title: subject.failures.join(", ") }, subject.n_failed_amps ? `${subject.n_failed_amps} amplifier${subject.n_failed_amps === 1 ? "" : "s"}: ${testTitle(subject.failures.slice(0, 3).join(", "))}${subject.failures.length > 3 ? " …" : ""}` : subject.unconfirmed.length ? UNCONFIRMED : testTitle(subject.warnings)))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "No calibration exposures this night"))));
 }
 
 async function choose(key) {
@@ -84,8 +84,8 @@ async function showMatrix() {
   const select = $("#test");
   setOptions(select, [el("option", { value: "" }, "all tests"), ...matrix.tests.map((test) => el("option", { value: test }, testTitle(test)))]);
   plane.test = select.value;
-  plane.show(matrix.detectors);
-  setText($("#plane-note"), `${title(matrix.subject)}, ${subject.short_name}${subject.n_unconfirmed ? ", ▲ unconfirmed" : ""}`);
+  plane.show(matrix.detectors.map((one) => (subject.unconfirmed.includes(one.detector) ? { ...one, outcome: "unconfirmed", amps: {} } : one)));
+  setText($("#plane-note"), `${title(matrix.subject)}, ${subject.short_name}`);
   showLegend();
   if (detector !== null) await pickDetector(detector);
 }
@@ -127,7 +127,7 @@ async function pickDetector(id) {
   const cell = (test) => (test ? el("td", { class: "num cell", "data-outcome": test.outcome, title: [wordOf(test.outcome), test.uncertainty && `${significant(test.value)} ± ${significant(test.uncertainty)}`, test.error && `fails unless ${test.error}`, test.warn && `warns unless ${test.warn}`, test.reason, test.note].filter(Boolean).join("; ") },
     `${test.outcome === "pass" ? "" : `${SIGNS[test.outcome]} `}${test.value === null ? DASH : significant(test.value)}${test.value !== null && test.note && test.uncertainty ? ` ± ${significant(test.uncertainty)}` : ""}`) : el("td", { class: "num" }, ""));
   box.replaceChildren(
-    el("header", {}, el("h2", {}, `${onlyCcd === null ? found.name : "Tests of the"} ${title(found.subject)} ${found.subject.short_name}`), word(found.outcome), el("a", { href: `/exposure/${exposure}?detector=${id}` }, "Open the exposure"), close),
+    el("header", {}, el("h2", {}, `${onlyCcd === null ? found.name : "Tests of the"} ${title(found.subject)} ${found.subject.short_name}`), word(plane.cells.get(id)?.outcome ?? found.outcome), el("a", { href: `/exposure/${exposure}?detector=${id}` }, "Open the exposure"), close),
     found.tests.length ? el("div", { class: "scroll", tabindex: 0 }, el("table", { class: "grid tests" },
       el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "Test"), el("th", { scope: "col" }, "Limit"), el("th", { scope: "col", class: "num" }, "CCD"), amps.map((amp) => el("th", { scope: "col", class: "num" }, amp)))),
       el("tbody", {}, names.map((test) => {

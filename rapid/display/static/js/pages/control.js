@@ -226,8 +226,19 @@ $("#save-form").addEventListener("submit", (event) => {
   save(event.submitter?.value === "use");
 });
 
+/** Mark the CCDs that are faulty in the newest exposure with a verdict. */
+let faultsOf = 0;
+function showFaults(row) {
+  if (!row?.version || row.exposure_id < faultsOf) return;
+  faultsOf = row.exposure_id;
+  plane.faults = row.faults;
+  $("#legend-faulty").hidden = !Object.keys(row.faults).length;
+  plane.paint();
+}
+
 let stream = null;
 async function refresh() {
+  getJSON("/api/now").then((now) => showFaults(now.exposure?.row), () => {}); // the settings work without the marks
   await Promise.all([load(), exclusions.load()]);
   describe();
 }
@@ -238,7 +249,10 @@ stream = new LiveStream({
   handlers: {
     control: () => load(),
     exclusions: () => exclusions.load().then(describe),
-    exposures: (message) => message.exposures.some((one) => one.is_new) && exclusions.load().then(describe),
+    exposures: (message) => {
+      for (const { row } of message.exposures) showFaults(row);
+      if (message.exposures.some((one) => one.is_new)) exclusions.load().then(describe);
+    },
     sources: (message) => showSources(message.sources),
     reset: gently(async () => {
       const now = await getJSON("/api/now");

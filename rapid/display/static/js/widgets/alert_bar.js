@@ -38,7 +38,8 @@ function show(bar, alerts) {
   bar.hidden = !alert;
   if (!alert) return;
   const { trouble } = alert;
-  const period = formatPeriod(alert);
+  // An alert about exposures tells the start of the problem itself, which is before it was raised.
+  const period = trouble.exposure_id ? "" : formatPeriod(alert);
   bar.dataset.state = isCalling(alert) ? trouble.severity : "quiet";
   const isBrief = isToldByPage(alert);
   const nExposures = trouble.exposures.length > 1 ? `, ${trouble.exposures.length} exposures` : "";

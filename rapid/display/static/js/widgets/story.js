@@ -1,4 +1,4 @@
-// The night as a story: a card for every time in which something was wrong, with small pictures.
+// The night as a story: a card for every time in which something was wrong, newest first, with small pictures.
 
 import { below, el, getJSON } from "../shared/dom.js";
 import { utcMs } from "../shared/format.js";
@@ -28,6 +28,6 @@ export async function showStory(box, dayObs, onPick) {
   const { story: chapters, sentences, targets } = await getJSON(`/api/nights/${dayObs}/digest`);
   const digest = el("p", { class: "digest" }, sentences.join(" "), " ", el("a", { href: `/night/${dayObs}/report` }, "Report"));
   box.hidden = !targets.length;
-  box.replaceChildren(digest, el("div", { class: "chapters" }, chapters.filter((one) => !one.is_secondary && one.n_bad + one.n_usable > 0).map((one) => chapter(one, onPick))));
+  box.replaceChildren(digest, el("div", { class: "chapters" }, chapters.filter((one) => !one.is_secondary && one.n_bad + one.n_usable > 0).reverse().map((one) => chapter(one, onPick))));
   return chapters;
 }

@@ -5,7 +5,7 @@ import { testTitle } from "../shared/titles.js";
 import { FocalPlane, hatch } from "./focalplane.js";
 
 export const OUTCOMES = ["pass", "warn", "fail", "not_measured", "excluded", "missing"];
-export const SIGNS = { pass: "●", warn: "▲", fail: "✕", not_measured: "–", excluded: "▨", missing: "○" };
+export const SIGNS = { pass: "●", warn: "▲", unconfirmed: "▲", fail: "✕", not_measured: "–", excluded: "▨", missing: "○" };
 
 export const wordOf = (outcome) => (outcome ?? "not verified").replace("_", " ");
 
@@ -116,6 +116,7 @@ export class VerdictPlane extends FocalPlane {
 
 /** Draw a cell by its outcome, with colour and sign. Missing measurements must not look like passed tests. */
 function paintOutcome(context, look, outcome, x, y, w, h, isAmp = false) {
+  if (outcome === "unconfirmed") outcome = "warn";
   const inset = isAmp ? 0.5 : 0;
   [x, y, w, h] = [x + inset, y + inset, w - 2 * inset, h - 2 * inset];
   const light = document.documentElement.dataset.theme === "light";

@@ -139,3 +139,15 @@ def test_the_time_of_a_pause_does_not_count_when_the_night_resumes(site, is_by_h
     assert site.list_alerts() == []
     site.wait(3)
     assert [alert.trouble.rule for alert in site.list_alerts()] == ["no_image"]
+
+
+@pytest.mark.parametrize("later", [".", "|.", "...", "s", "C", "...F...."])
+def test_an_alert_gives_its_order_only_until_the_next_exposure_is_judged(site, later):
+    site.observe("F")
+    assert site.list_alerts()[0].problem.text.endswith("Reason focus. Action: Action focus.")
+
+    site.observe(later)
+    problem = site.store.get(CAMERA.name, site.list_alerts()[0].id).problem
+    assert problem.text.endswith("Reason focus. The advice at the time was “Action focus.”")
+    assert problem.action == ""
+    assert not any("Action" in reading.detail for reading in problem.readings)
