@@ -15,7 +15,7 @@ def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kind
     fault_on_sky = ""
     for summary in sorted(summaries, key=lambda one: (one.exposure, is_calib_build_pipeline(one.pipeline))):
         if summary.is_sky and summary.verdict:
-            fault_on_sky = ". ".join(cause.text for cause in list_camera_faults(summary.verdict))
+            fault_on_sky = ". ".join(cause.text for cause in list_camera_faults(summary.verdict.causes_to_correct))
         # The exposures of a surprising series say more than its master, which agrees with them.
         is_telling = summary.pipeline.endswith(summary.image_type) and "calib_change" not in summary.metrics
         if (

@@ -50,9 +50,9 @@ def test_an_alert_appears_on_every_page_and_is_acknowledged_by_name(open_page, s
     bar = page.locator("#alerts")
     expect(bar).to_be_hidden()
     raise_alerts(stage, BAD)
-    expect(bar).to_contain_text("SeriousPoor exposuresraised")  # The banner tells the rest.
+    expect(bar).to_contain_text("SeriousPoor exposuresAcknowledge")  # The banner tells the rest.
     page.goto(f"{url}/cluster")
-    expect(bar).to_contain_text("Serious3 exposures in a row are not good. <b>raised")
+    expect(bar).to_contain_text("Serious3 exposures in a row are not good. <b>Acknowledge")
     page.get_by_role("button", name="Acknowledge").click()
     sign_in(page)
     expect(bar).to_contain_text("acknowledged by Ann")

@@ -158,7 +158,7 @@ def test_a_phone_shows_an_unconfirmed_master_and_a_later_fault_as_such(open_page
     record = CalibRecord(
         calib_id=CALIB, camera=stage.camera.name, detector=4, kind="bias", valid_from=datetime(2026, 11, 20, 20),  # noqa: DTZ001 - TAI
         version=1, path="b.fits", sha256="b", created_at=datetime.now(UTC), outcome="pass", state=CalibState.REJECTED,
-        build_exposure=build.exposure, admission=Admission(standing=Standing.UNCONFIRMED),
+        inputs=[build.exposure], build_exposure=build.exposure, admission=Admission(standing=Standing.UNCONFIRMED),
     )  # fmt: skip
     stage.results.add_calib(lambda _: record)
 

@@ -76,7 +76,9 @@ def test_the_next_exposure_turns_advice_into_history_on_open_pages_and_in_the_te
     stage.post(2)
     stage.finish(range(9))
     gather(stage, Verdict(judgement=Judgement.GOOD, checks=(sharp,)))
-    expect(focus.locator("#defocus li")).to_have_text(["In focus (000002).", "Defocus affected 000001."])
+    expect(focus.locator("#defocus li")).to_have_text(
+        ["In focus (000002).", "Defocus affected 000001. In 000001, the focus was 42 µm from the best one."]
+    )
     expect(exposure.locator("#verdict .advice")).to_be_empty()
     expect(exposure.locator("#verdict-missing li")).to_have_text(["Also: Wind."])
     expect(exposure.locator("#evidence")).to_contain_text("The advice at the time was “Turn away.”")
@@ -334,7 +336,8 @@ def test_a_good_exposure_with_notes_is_not_plain_green_in_any_list(open_page, st
     expect(page.locator("[data-tile=transparency] .value")).to_have_text("83%")
     page.keyboard.press("n")
     expect(page.locator("td .mark")).to_have_text(["Good (with notes)", "Good"])
-    expect(page.locator("#story .chapter")).to_contain_text("cloud, 1 exposure")
+    expect(page.locator("#story .digest")).to_contain_text("cloud affected 1 exposure")
+    expect(page.locator("#story .chapter")).to_have_count(0)
     page.get_by_role("button", name="Only problems").click()
     expect(page.locator("td .mark")).to_have_count(1)
     expect(page.locator("td .mark")).to_have_attribute("data-mark", "good_but")
