@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 from payloads.close_ups.cutouts import Cutout
 from payloads.focal_plane.witness_picture import draw_detector
 from payloads.gaussian import MAD_TO_SIGMA
+from payloads.mask import SAT
 from payloads.plugin import Frame, ProductFile
 
 MONITOR_SIDE_PX = 1000
@@ -56,6 +57,12 @@ def _add_brightest_star(frame: Frame, image: NDArray[np.float32], binned: NDArra
     radius = min(radius, MAX_RADIUS_PX)
     x0 = max(round(x) - radius, 0)
     y0 = max(round(y) - radius, 0)
-    pixels = frame.gain * (image[y0 : round(y) + radius + 1, x0 : round(x) + radius + 1] - sky)
+    region = np.s_[y0 : round(y) + radius + 1, x0 : round(x) + radius + 1]
+    pixels = frame.gain * (image[region] - sky)
+    if frame.mask is not None:  # The ISR has interpolated the saturated pixels, which would hide the saturation.
+        is_saturated = frame.mask[region] & SAT != 0
+        pixels[is_saturated] = max(amp.saturation * amp.gain for amp in frame.detector.amps)
+        frame.metrics["n_brightest_saturated_px"] = int(np.count_nonzero(is_saturated))
+
     frame.files["brightest_star"] = Cutout(pixels, x0, y0).to_file()
     frame.metrics |= {"brightest_x_px": x, "brightest_y_px": y, "brightest_peak_e": float(pixels.max())}

@@ -28,6 +28,8 @@ def plot_brightest_star(star: Cutout, metrics: Mapping[str, Any], *, pixel_arcse
     figure = Figure(figsize=(11, 6), layout="constrained")
     panels = figure.subplot_mosaic([["star", "profile"], ["star", "cuts"]])
     numbers = f"Centre ({x:.1f}, {y:.1f}) px   Peak {peak_e:,.0f} e⁻   Width at half maximum {2 * half_width:.2f}″"
+    if metrics.get("n_brightest_saturated_px"):
+        numbers += "   Saturated"
     figure.suptitle(f"{title}\n{numbers}", parse_math=False)
 
     panels["star"].imshow(star.pixels.clip(0), origin="lower", extent=star.extent, cmap="gray", norm=PowerNorm(0.5))

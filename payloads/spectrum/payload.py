@@ -153,15 +153,18 @@ class SpectrumQuickLook:
             metrics["spectrum_rate_error_e_per_s"] = to_rate * order.continuum_error
             table["rate_e_per_s"] = (to_rate * order.flux).round(2).tolist()
 
+        half_width = order.cutout.shape[1] // 2
+        is_saturated = np.zeros(order.cutout.shape, dtype=bool)
         if frame.mask is not None:
             mask = frame.mask if self.config.dispersion == "y" else frame.mask.T
-            core = np.nan_to_num(cut_along_trace(mask, trace, round(trace.fwhm_px / 2))[trace.rows]).astype(np.int64)
-            metrics["spectrum_saturated_fraction"] = float((core & SAT).any(axis=1).mean())
+            is_saturated = np.nan_to_num(cut_along_trace(mask, trace, half_width)).astype(np.int64) & SAT != 0
+            is_core = np.abs(np.arange(-half_width, half_width + 1)) <= trace.fwhm_px / 2
+            metrics["spectrum_saturated_fraction"] = float((is_saturated & is_core)[trace.rows].any(axis=1).mean())
 
         if zero_order_px is not None:
-            ellipticity = measure_star_ellipticity(order.cutout, zero_order_px, bleed_level=_find_bleed_level(frame))
-            metrics["spectrum_star_ellipticity"] = ellipticity
-        frame.files["spectrum_cutout"] = Cutout(frame.gain * order.cutout.T, 0, -(order.cutout.shape[1] // 2)).to_file()
+            may_bleed = is_saturated | (order.cutout > _find_bleed_level(frame))
+            metrics["spectrum_star_ellipticity"] = measure_star_ellipticity(order.cutout, may_bleed, zero_order_px)
+        frame.files["spectrum_cutout"] = Cutout(frame.gain * order.cutout.T, 0, -half_width).to_file()
 
 
 def _find_bleed_level(frame: Frame) -> float:

@@ -100,7 +100,7 @@ def measure_pixel_noise(image: NDArray[np.float32]) -> float:
     return MAD_TO_SIGMA * float(np.median(np.abs(differences))) / math.sqrt(2.0)
 
 
-def measure_star_ellipticity(cutout: Array, row: float, *, bleed_level: float) -> float | None:
+def measure_star_ellipticity(cutout: Array, is_saturated: NDArray[np.bool_], row: float) -> float | None:
     """Return the ellipticity of the zeroth order, which tells a motion from a defocus; None if it cannot be measured.
 
     It is that of the pixels above a tenth of the peak. A bleed can only feign an elongation along the trace.
@@ -109,12 +109,13 @@ def measure_star_ellipticity(cutout: Array, row: float, *, bleed_level: float) -
     if not radius <= round(row) < len(cutout) - radius:
         return None
 
-    stamp = cutout[round(row) - radius : round(row) + radius + 1]
-    y, x = np.nonzero(stamp > 0.1 * stamp.max())
+    rows = slice(round(row) - radius, round(row) + radius + 1)
+    stamp = cutout[rows]
+    y, x = np.nonzero((stamp > 0.1 * stamp.max()) | is_saturated[rows])
     if len(x) < 9:
         return None
 
     (xx, xy), (_, yy) = np.cov(x, y)
-    if stamp.max() >= bleed_level and yy > xx:
+    if is_saturated[rows].any() and yy > xx:
         return None
     return math.hypot(xx - yy, 2.0 * xy) / float(xx + yy)

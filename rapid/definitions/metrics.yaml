@@ -466,6 +466,7 @@ metrics:
   brightest_x_px: {title: "Brightest star, x", decimals: 1, rubintv: {auxtel: {name: Star x, digits: 5}}, description: "Centroid of the brightest star, donut or zeroth order."}
   brightest_y_px: {title: "Brightest star, y", decimals: 1, rubintv: {auxtel: {name: Star y, digits: 5}}, description: "Centroid of the brightest star, donut or zeroth order."}
   brightest_peak_e: {title: "Brightest star, peak", decimals: 0, rubintv: {auxtel: {name: Star peak}}, description: "Highest pixel of the brightest star, above the sky."}
+  n_brightest_saturated_px: {title: "Brightest star, saturated pixels", description: "Number of saturated pixels in its cutout."}
 
   # Spectra
   spectrum_rate_e_per_s:
