@@ -473,12 +473,12 @@ metrics:
     title: Rate of the spectrum
     decimals: 1
     description: "Continuum per row in the brightest part of the first order."
-    tile: {id: spectrum, is_optional: true}
+    tile: {id: transparency, title: spectrum, is_secondary: true}
     rubintv: {auxtel: {name: Spectrum rate}}
-  spectrum_peak_e: {title: Peak of the spectrum, decimals: 0, tile: {id: spectrum, title: peak, is_secondary: true}, rubintv: {auxtel: {name: Spectrum peak}}, description: "Highest pixels of the first order, above the sky."}
+  spectrum_peak_e: {title: Peak of the spectrum, decimals: 0, rubintv: {auxtel: {name: Spectrum peak}}, description: "Highest pixels of the first order, above the sky."}
   spectrum_saturated_fraction: {title: Saturated part of the spectrum, decimals: 2, description: "Fraction of the first order's rows that have a saturated pixel."}
   spectrum_kurtosis: {title: Kurtosis of the trace, decimals: 2, description: "2 for a Gaussian profile across the dispersion, and less for a flat top."}
-  spectrum_star_ellipticity: {title: Ellipticity of the zeroth order, description: "From its pixels above a tenth of the peak."}
+  spectrum_star_ellipticity: {title: Ellipticity of the zeroth order, tile: {id: ellipticity}, description: "From its pixels above a tenth of the peak."}
   spectrum_flux_max_*: {title: Largest flux of the spectrum, decimals: 0, description: "Maximum flux of a row of the first order."}
   spectrum_background_*: {title: Background of the spectrum, decimals: 1, description: "Level beside the trace."}
   spectrum_snr: {title: Signal to noise of the spectrum, decimals: 1, description: "Signal-to-noise ratio of a column along the trace."}

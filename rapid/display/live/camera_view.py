@@ -12,9 +12,10 @@ from rapid.display.models import (
     GoalView,
     MetricView,
 )
-from rapid.display.settings import DisplaySettings
+from rapid.display.settings import DisplaySettings, Tolerance
 from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
+from rapid.outside.telemetry.models import find_bad_motion_arcsec
 
 
 def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
@@ -33,7 +34,7 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
         quantities=quantities(),
         units=get_unit_suffixes(),
         columns=get_default_columns(),
-        tiles=make_dashboard_tiles(settings.tolerances),
+        tiles=make_dashboard_tiles(_list_default_tolerances(camera) | dict(settings.tolerances)),
         goals=_read_goals(camera, settings),
         cause_titles={kind.value: format_cause(kind.value) for kind in CauseKind},
         has_hexapod=camera.has_hexapod,
@@ -41,6 +42,13 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
         image_viewer=settings.image_viewer,
     )
     return view if camera.has_pixel_scale else _relabel_in_pixels(view)
+
+
+def _list_default_tolerances(camera: Camera) -> dict[str, Tolerance]:
+    limit = find_bad_motion_arcsec(camera.name)
+    if limit is None:
+        return {}
+    return {"mount": Tolerance(high=limit, why="The summit shows a larger image motion as bad.")}
 
 
 def _read_goals(camera: Camera, settings: DisplaySettings) -> dict[str, GoalView]:

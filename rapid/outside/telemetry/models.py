@@ -170,3 +170,11 @@ class TelemetryConfig(FrozenModel):
                 return None
             defaults = dict.fromkeys(("rotator", "camera_hexapod", "m2_hexapod", "active_optics"))
         return self.model_copy(update={name: defaults[name] for name in defaults.keys() - self.model_fields_set})
+
+
+def find_bad_motion_arcsec(camera: str) -> float | None:
+    """Return the image motion that the summit shows as bad for a camera's telescope; None for another observatory."""
+    defaults = _defaults_for(camera)
+    if defaults is None:
+        return None
+    return float(defaults.get("bad_motion_arcsec", TelemetryConfig.model_fields["bad_motion_arcsec"].default))

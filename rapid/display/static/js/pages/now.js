@@ -9,6 +9,7 @@ import { mountObserver, showObserver } from "../widgets/observer.js";
 import { quantityOf } from "../shared/quantities.js";
 import { drawLegend, MetricMenu } from "../widgets/metrics.js";
 import { linkPictureAndPlane, mosaicOf, Picture, productUrl } from "../widgets/picture.js";
+import { showPlots } from "../widgets/plots.js";
 import { PlaneFrame } from "../widgets/planeframe.js";
 import { ScaleBar } from "../widgets/scale.js";
 import { gently } from "../shared/live.js";
@@ -214,6 +215,8 @@ function showNight() {
 
 function showMosaic() {
   const products = shown?.products ?? {};
+  const closeUps = Object.entries(products).filter(([name]) => ["spectrum_plot", "brightest_star_plot"].includes(name));
+  if (isSingleCcd) showPlots($("#close-ups"), Object.fromEntries(closeUps));
   const hasBoth = Boolean(products.mosaic_calibrated);
   const name = kind === "mosaic_calibrated" && hasBoth ? kind : mosaicOf(products);
   const row = shown?.row;

@@ -17,7 +17,7 @@ export function showPlots(panel, products) {
   const text = found.map(([, key]) => key).join();
   if (panel.dataset.keys === text) return;
   panel.dataset.keys = text;
-  const rank = ([kind]) => (kind.startsWith("wavefront") || kind === "focus_sweep" ? 0 : 1);
+  const rank = ([kind]) => (kind.startsWith("wavefront") || kind === "focus_sweep" || kind === "spectrum_plot" ? 0 : 1);
   found.sort((a, b) => rank(a) - rank(b) || a[0].localeCompare(b[0]));
   $(".gallery", panel).replaceChildren(...found.map(([kind, key]) => {
     const title = TITLES[kind] ?? kind.replaceAll("_", " ");
