@@ -41,7 +41,7 @@ college_mars:
 collimation_donut:
   file.fits: bad
 lco_asteroid_trails:
-  neoexchange_banzai_test_frame.fits.fz: usable
+  neoexchange_banzai_test_frame.fits.fz: good
 lco_dark_u_sky:
   coj0m405-kb97-20170817-0382-e91.fits.fz: good
   coj0m405-kb97-20170819-0518-e91.fits.fz: usable
@@ -69,28 +69,28 @@ neossat_dawn:
   NEOS_SCI_2023311012242.fits: bad
   NEOS_SCI_2023311012456.fits: bad
 nickel_dome_and_sky_flats:
-  d1071.fits: usable
-  d1072.fits: usable
-  d1073.fits: usable
-  d1074.fits: usable
-  d1075.fits: usable
+  d1071.fits: good
+  d1072.fits: good
+  d1073.fits: good
+  d1074.fits: good
+  d1075.fits: good
   d1076.fits: good
   d1077.fits: good
   d1078.fits: good
   d1079.fits: good
   d1080.fits: good
-  d1081.fits: cannot_tell, should be good or usable
-  d1082.fits: cannot_tell, should be good or usable
-  d1083.fits: cannot_tell, should be good or usable
-  d1084.fits: cannot_tell, should be good or usable
-  d1085.fits: cannot_tell, should be good or usable
-  d1142.fits: usable
-  d1143.fits: usable
-  d1144.fits: usable
-  d1145.fits: good
-  d1146.fits: good
+  d1081.fits: good
+  d1082.fits: good
+  d1083.fits: good
+  d1084.fits: good
+  d1085.fits: good
+  d1142.fits: good
+  d1143.fits: good
+  d1144.fits: good
+  d1145.fits: usable
+  d1146.fits: usable
 nickel_flat_typed_object:
-  d3009.fits: cannot_tell
+  d3009.fits: good
 nickel_galaxy_and_m13:
   d1052.fits: good
   d1059.fits: good
@@ -101,7 +101,7 @@ nickel_light_missing:
 nickel_open_cluster:
   d3162.fits: good
 nickel_saturated_flat:
-  flat01.fits: cannot_tell
+  flat01.fits: good
   flat02.fits: bad
 nickel_standard_field:
   d3168.fits: good
@@ -476,9 +476,9 @@ night_neossat:
   alerts: 0 too many
 night_nickel:
   alerts: 0 too many
-  d2057.fits: cannot_tell
-  d2058.fits: cannot_tell
-  d2059.fits: cannot_tell
+  d2057.fits: good
+  d2058.fits: good
+  d2059.fits: good
   d2090.fits: good
   d2091.fits: good
   d2092.fits: good
@@ -489,12 +489,12 @@ night_nickel:
   d2097.fits: good
   d2098.fits: good
   d2099.fits: good
-  d3009.fits: cannot_tell
-  d3010.fits: cannot_tell
-  d3011.fits: cannot_tell
-  d3012.fits: cannot_tell
-  d3013.fits: cannot_tell
-  d3014.fits: cannot_tell
+  d3009.fits: good
+  d3010.fits: good
+  d3011.fits: good
+  d3012.fits: good
+  d3013.fits: good
+  d3014.fits: good
   d3092.fits: bad
   d3093.fits: bad
   d3094.fits: bad
@@ -514,19 +514,19 @@ night_nickel:
   d3173.fits: good
 night_nickel_bias_wanders:
   alerts: 0 too many
-  d1001.fits: usable
-  d1002.fits: usable
-  d1003.fits: usable
-  d1004.fits: usable
-  d1005.fits: usable
-  d1006.fits: usable
-  d1007.fits: usable
-  d1008.fits: usable
-  d1009.fits: usable
-  d1010.fits: usable
-  d1035.fits: cannot_tell, should be good or usable
-  d1036.fits: cannot_tell, should be good or usable
-  d1037.fits: cannot_tell, should be good or usable
+  d1001.fits: good
+  d1002.fits: good
+  d1003.fits: good
+  d1004.fits: good
+  d1005.fits: good
+  d1006.fits: good
+  d1007.fits: good
+  d1008.fits: good
+  d1009.fits: good
+  d1010.fits: good
+  d1035.fits: good
+  d1036.fits: good
+  d1037.fits: good
   d1047.fits: good
   d1048.fits: good
   d1074.fits: good
@@ -621,8 +621,8 @@ siena_vesta:
 snu_wrapped_cores:
   SNUO_STX16803-kw4-4-4-20190602-135247-R-60.0.fits: usable
 stl_lab_calibs:
-  bias-Neg10-Vis.00000000.BIAS.FIT: usable
-  bias-Neg10-Vis.00000001.BIAS.FIT: usable
+  bias-Neg10-Vis.00000000.BIAS.FIT: good
+  bias-Neg10-Vis.00000001.BIAS.FIT: good
   bias-Neg10-Vis.00000002.BIAS.FIT: good
   bias-Neg10-Vis.00000003.BIAS.FIT: good
   bias-Neg10-Vis.00000004.BIAS.FIT: good
@@ -663,16 +663,16 @@ stl_lab_calibs:
   darks-expos30s-Neg5-Vis.00000000.DARK.FIT: good
   darks-expos60s-Neg10-Vis.00000000.DARK.FIT: good
   darks-expos60s-Neg5-Vis.00000000.DARK.FIT: good
-  flat-expos23s-Neg5-Vis.00000000.FIT: cannot_tell, should be good or usable
-  flat-expos23s-Neg5-Vis.00000001.FIT: cannot_tell, should be good or usable
-  flat-expos23s-Neg5-Vis.00000002.FIT: cannot_tell, should be good or usable
-  flat-expos23s-Neg5-Vis.00000003.FIT: cannot_tell, should be good or usable
-  flat-expos23s-Neg5-Vis.00000004.FIT: cannot_tell, should be good or usable
-  flat-expos23s-Neg5-Vis.00000005.FIT: cannot_tell, should be good or usable
-  flat-expos23s-Neg5-Vis.00000006.FIT: cannot_tell, should be good or usable
-  flat-expos23s-Neg5-Vis.00000007.FIT: cannot_tell, should be good or usable
-  flat-expos23s-Neg5-Vis.00000008.FIT: cannot_tell, should be good or usable
-  flat-expos23s-Neg5-Vis.00000009.FIT: cannot_tell, should be good or usable
+  flat-expos23s-Neg5-Vis.00000000.FIT: good
+  flat-expos23s-Neg5-Vis.00000001.FIT: good
+  flat-expos23s-Neg5-Vis.00000002.FIT: good
+  flat-expos23s-Neg5-Vis.00000003.FIT: good
+  flat-expos23s-Neg5-Vis.00000004.FIT: good
+  flat-expos23s-Neg5-Vis.00000005.FIT: good
+  flat-expos23s-Neg5-Vis.00000006.FIT: good
+  flat-expos23s-Neg5-Vis.00000007.FIT: good
+  flat-expos23s-Neg5-Vis.00000008.FIT: good
+  flat-expos23s-Neg5-Vis.00000009.FIT: good
 stl_warm_bias:
   bias_1series_10c_0s.00000001.BIAS.FIT: bad, should be good or usable
   bias_series_0c.00000001.BIAS.FIT: good
