@@ -43,7 +43,7 @@ display-token:
   generate:
     type: password
 kafka-password:
-  description: Password of the Kafka user rapid.
+  description: Password of the Kafka user.
   generate:
     type: password
   if: kafka.enabled

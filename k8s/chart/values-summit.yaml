@@ -159,6 +159,7 @@ volumes:
 valkey:
   # A block device would stay with a lost node for six minutes.
   persistent: false
+  guests: {rapid-latiss: LATISS}
   volume: {storageClass: rook-ceph-block}
   resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 2Gi, ephemeral-storage: 6Gi}}
 
@@ -177,8 +178,7 @@ monitoringLabels: {lsst.io/monitor: "true", lsst.io/rule: "true"}
 neighbours:
   enabled: true
   namespaces: [uws, rubintv]
-  # LATISS stays with the present system, whose pods need their own redis-service. So there is no aliasNamespace.
-  otherCameras: [LATISS]
+  # The present system's remaining pods need their own redis-service. So there is no aliasNamespace.
 
 vault:
   enabled: true

@@ -6,6 +6,10 @@ image: ghcr.io/rapid-analysis/rapid:0.5.0
 # -- Names of the secrets with which images are pulled
 imagePullSecrets: []
 
+# -- Name that tells this release from others in the cluster, each of which needs its own namespace. The objects outside
+# that namespace, and the path in Vault, are then called rapid-INSTANCE instead of rapid.
+instance: ""
+
 # -- Whether to run beside another system, without acting on the observatory
 shadow: false
 
@@ -125,6 +129,10 @@ volumes:
 valkey:
   # -- Whether to run a Valkey server. Switch it off for an external one.
   enabled: true
+  # -- Another release whose Valkey and logins this one uses: its namespace, which must also be its name in Vault
+  host: ""
+  # -- The releases that may use this Valkey: the camera of each, by its namespace
+  guests: {}
   image: docker.io/valkey/valkey:9.0.6
   # -- Whether the roles connect with TLS, with the certificate in the secret rapid-valkey-tls
   tls: false

@@ -19,6 +19,10 @@ SUMMIT = (
 )
 """The arguments with which Argo CD renders the chart at the summit."""
 
+LATISS = (f"--values={CHART / 'values-summit-latiss.yaml'}", SUMMIT[1], "--namespace=rapid-latiss")
+LATISS_AS_GUEST = (*LATISS, "--set=valkey.host=rapid")
+"""Likewise for LATISS: alone, and with the Valkey of LSSTCam's release."""
+
 VAULT = {name: f"the-value-of-{name}" for name in yaml.safe_load((CHART / "secrets.yaml").read_text())}
 VAULT["efd-password"] = 'with "quotes" and \\'
 """Entries of Vault for the tests."""

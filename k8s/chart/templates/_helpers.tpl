@@ -3,6 +3,17 @@
 app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid
 {{- end }}
 
+{{/* The start of the names of everything outside our namespace. */}}
+{{- define "rapid.name" -}}
+rapid{{ with .Values.instance }}-{{ . }}{{ end }}
+{{- end }}
+
+{{/* A query of Prometheus, restricted to our namespace. It takes root and query. */}}
+{{- define "rapid.ownQuery" -}}
+{{- $selector := printf `${1}{namespace=%q}` .root.Release.Namespace }}
+{{- regexReplaceAll `\b(rapid_\w+)` .query $selector | replace "}{" "," }}
+{{- end }}
+
 {{/* The settings that all roles share. */}}
 {{- define "rapid.settings" -}}
 {{- range $name, $value := .Values.settings }}
@@ -12,7 +23,7 @@ app.kubernetes.io/name: rapid, app.kubernetes.io/part-of: rapid
 {{- end }}
 {{- end }}
 {{- if .Values.pooler.enabled }}
-RAPID_POOLER_HOST: {{ .Values.pooler.address | default (printf "rapid-pooler.%s.svc" .Values.pooler.namespace) | quote }}
+RAPID_POOLER_HOST: {{ .Values.pooler.address | default (printf "%s-pooler.%s.svc" (include "rapid.name" .) .Values.pooler.namespace) | quote }}
 {{- end }}
 {{- if .Values.shadow }}
 RAPID_SHADOW: "true"
@@ -47,7 +58,7 @@ Its name has the value and the policy, because Kubernetes lets neither change in
 {{- $value := int (get $all.priorities .kind) }}
 {{- if not (include "rapid.closesLoop" .root) }}{{ $value = min $value (eq .kind "current" | ternary -1 -10) }}{{ end }}
 {{- $preempts := and (eq .kind "current") $all.priorities.preempt (not $all.shadow) }}
-{{- $name := printf "rapid-%s-%s%s" .kind (toString $value | replace "-" "minus-") ($preempts | ternary "-preempting" "") }}
+{{- $name := printf "%s-%s-%s%s" (include "rapid.name" .root) .kind (toString $value | replace "-" "minus-") ($preempts | ternary "-preempting" "") }}
 {{- dict "name" $name "value" $value "policy" ($preempts | ternary "PreemptLowerPriority" "Never") | toJson }}
 {{- end }}
 
@@ -140,7 +151,7 @@ Other names are accepted, because a plugin may define them. It takes name, known
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata: {name: rapid-{{ .name }}{{ with .namespace }}, namespace: {{ . }}{{ end }}}
+metadata: {name: {{ .prefix | default "rapid" }}-{{ .name }}{{ with .namespace }}, namespace: {{ . }}{{ end }}}
 spec:
   maxUnavailable: {{ .maxUnavailable | default 1 }}
   selector: {matchLabels: { {{- .selector | default (printf "app.kubernetes.io/component: %s" .name) -}} }}
@@ -165,6 +176,7 @@ automountServiceAccountToken: false
 {{- end }}
 
 {{- define "rapid.vaultSecret" }}
+{{- $ownApplication := empty .root.Values.instance | ternary .root.Chart.Name (include "rapid.name" .root) }}
 ---
 apiVersion: ricoberger.de/v1alpha1
 kind: VaultSecret
@@ -174,7 +186,7 @@ metadata:
   namespace: {{ . }}
   {{- end }}
 spec:
-  path: {{ .root.Values.global.vaultSecretsPath }}/{{ .root.Chart.Name }}
+  path: {{ .root.Values.global.vaultSecretsPath }}/{{ .application | default $ownApplication }}
   type: Opaque
   templates:
 {{- end }}

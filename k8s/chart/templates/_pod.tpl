@@ -15,7 +15,7 @@ metadata:
   labels: { {{- include "rapid.labels" . }}, app.kubernetes.io/component: {{ $role }}{{ with .group }}, rapid/group: {{ . }}{{ end }}}
   annotations:
     prometheus.io/scrape: "true"
-    checksum/settings: {{ print (include "rapid.settings" .root) (toJson (pick $all "files" "kafka" "telemetry")) | sha256sum | quote }}
+    checksum/settings: {{ print (include "rapid.settings" .root) (toJson (pick $all "files" "kafka" "telemetry")) ($all.valkey.host | default "") | sha256sum | quote }}
 spec:
   serviceAccountName: rapid-{{ $role }}
   automountServiceAccountToken: false

@@ -11,6 +11,19 @@
 {{- if and (or .vault.enabled .neighbours.enabled .valkey.tls) (not .valkey.enabled) }}
 {{- fail "vault.enabled, neighbours.enabled and valkey.tls need valkey.enabled" }}
 {{- end }}
+{{- if .valkey.host }}
+{{- if eq .valkey.host $.Release.Namespace }}
+{{- fail "valkey.host must be another namespace, because each release needs its own" }}
+{{- end }}
+{{- range $name := list "RAPID_RUBINTV" "RAPID_PUBLISH_CLUSTER" }}
+{{- if ne (get $.Values.settings $name | toString | lower) "false" }}
+{{- fail (printf "with valkey.host, settings.%s must be false, because RubinTV's keys name no camera" $name) }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- if and .instance .gafaelfawr.enabled (eq .gafaelfawr.path "/rapid") }}
+{{- fail "with instance, gafaelfawr.path must not be /rapid, which belongs to the release without one" }}
+{{- end }}
 {{- if and .gafaelfawr.enabled (not .global.host) }}
 {{- fail "global.host must be set" }}
 {{- end }}

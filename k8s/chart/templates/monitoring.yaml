@@ -1,5 +1,25 @@
 {{- if .Values.monitoring }}
 {{- $labels := empty .Values.monitoringLabels | ternary dict (dict "labels" .Values.monitoringLabels) }}
+{{- $alerts := .Files.Get "files/alerts.yaml" | fromYaml }}
+{{- $dashboard := .Files.Get "files/dashboard.json" }}
+{{- /* Among several releases, the healthy one must not hide the failure of another. */}}
+{{- if or .Values.instance .Values.valkey.guests }}
+{{- range $alerts.spec.groups }}
+{{- range .rules }}
+{{- $_ := set . "expr" (include "rapid.ownQuery" (dict "root" $ "query" .expr)) }}
+{{- $_ := set .labels "namespace" $.Release.Namespace }}
+{{- end }}
+{{- end }}
+{{- $board := fromJson $dashboard }}
+{{- range $board.panels }}
+{{- range .targets }}{{ $_ := set . "expr" (include "rapid.ownQuery" (dict "root" $ "query" .expr)) }}{{ end }}
+{{- end }}
+{{- with .Values.instance }}
+{{- $_ := set $board "uid" (print $board.uid "-" .) }}
+{{- $_ := set $board "title" (printf "%s (%s)" $board.title .) }}
+{{- end }}
+{{- $dashboard = toJson $board }}
+{{- end }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata: {{ merge (dict "name" "rapid") $labels | toJson }}
@@ -18,7 +38,7 @@ spec:
   endpoints:
     - {port: http, path: /metrics, interval: 15s}
 ---
-{{ merge (.Files.Get "files/alerts.yaml" | fromYaml) (dict "metadata" $labels) | toYaml }}
+{{ merge $alerts (dict "metadata" $labels) | toYaml }}
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -26,5 +46,5 @@ metadata:
   name: rapid-dashboard
   labels: {grafana_dashboard: "1"}
 data:
-  rapid.json: {{ .Files.Get "files/dashboard.json" | toJson }}
+  {{ include "rapid.name" . }}.json: {{ toJson $dashboard }}
 {{- end }}

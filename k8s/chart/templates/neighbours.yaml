@@ -1,4 +1,4 @@
-{{- if .Values.neighbours.enabled }}
+{{- if and .Values.neighbours.enabled (not .Values.valkey.host) }}
 # OCPS and RubinTV connect to this name, with a password alone and without TLS.
 apiVersion: v1
 kind: Service

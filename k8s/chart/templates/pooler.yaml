@@ -1,9 +1,10 @@
 {{- with .Values.pooler }}
 {{- if .enabled }}
+{{- $prefix := include "rapid.name" $ }}
 # CloudNativePG runs this PgBouncer, and checks the logins. The setting RAPID_POOLER_HOST leads all our connections to it.
 apiVersion: postgresql.cnpg.io/v1
 kind: Pooler
-metadata: {name: rapid-pooler, namespace: {{ .namespace }}}
+metadata: {name: {{ $prefix }}-pooler, namespace: {{ .namespace }}}
 spec:
   cluster: {name: {{ .cluster }}}
   type: rw
@@ -19,7 +20,7 @@ spec:
         - maxSkew: 1
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
-          labelSelector: {matchLabels: {cnpg.io/poolerName: rapid-pooler}}
+          labelSelector: {matchLabels: {cnpg.io/poolerName: {{ $prefix }}-pooler}}
           matchLabelKeys: [pod-template-hash]
       containers:
         - {name: pgbouncer, resources: {{ toJson .resources }}}
@@ -34,6 +35,6 @@ spec:
       tcp_keepintvl: "2"
       tcp_keepcnt: "3"
       tcp_user_timeout: "10000"
-{{- include "rapid.budget" (dict "name" "pooler" "namespace" .namespace "selector" "cnpg.io/poolerName: rapid-pooler") }}
+{{- include "rapid.budget" (dict "name" "pooler" "namespace" .namespace "selector" (printf "cnpg.io/poolerName: %s-pooler" $prefix) "prefix" $prefix) }}
 {{- end }}
 {{- end }}

@@ -1,4 +1,4 @@
-{{- if .Values.valkey.enabled }}
+{{- if and .Values.valkey.enabled (not .Values.valkey.host) }}
 {{- $tls := .Values.valkey.tls }}
 {{- $hasPlainPort := and $tls .Values.neighbours.enabled }}
 {{- $isPersistent := .Values.valkey.persistent }}
@@ -35,6 +35,9 @@ spec:
           args:
             - acl
             - --camera={{ .Values.settings.RAPID_CAMERA }}
+            {{- range .Values.valkey.guests }}
+            - --camera={{ . }}
+            {{- end }}
             - --passwords=/run/passwords
             - --output=/run/valkey/users.acl
             {{- range include "rapid.valkeyUsers" . | splitList " " }}
@@ -152,6 +155,10 @@ spec:
         - namespaceSelector: {matchLabels: {rapid/may-post: "true"}}
         {{- range .Values.scripts.enabled | ternary .Values.scripts.namespaces list }}
         - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: {{ quote . }}}}
+        {{- end }}
+        {{- range $namespace, $_ := .Values.valkey.guests }}
+        - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: {{ quote $namespace }}}}
+          podSelector: {matchLabels: {app.kubernetes.io/part-of: rapid}}
         {{- end }}
       ports: [{protocol: TCP, port: 6379}]
 {{- end }}

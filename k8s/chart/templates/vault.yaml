@@ -2,10 +2,12 @@
 {{- $roles := include "rapid.valkeyUsers" . | splitList " " }}
 {{- $scheme := .Values.valkey.tls | ternary "rediss" "redis" }}
 {{- $options := .Values.valkey.tls | ternary "?ssl_ca_certs=/run/rapid/tls/ca.crt" "" }}
-{{- include "rapid.vaultSecret" (dict "root" . "name" "rapid-redis") }}
+{{- $host := .Values.valkey.host }}
+{{- include "rapid.vaultSecret" (dict "root" . "name" "rapid-redis" "application" $host) }}
     {{- range $roles }}
-    {{ . }}: '{{ $scheme }}://rapid-{{ . }}:{{ include "rapid.entry" (printf "valkey-%s-password" .) }}@rapid-valkey:6379/0{{ $options }}'
+    {{ . }}: '{{ $scheme }}://rapid-{{ . }}:{{ include "rapid.entry" (printf "valkey-%s-password" .) }}@rapid-valkey{{ with $host }}.{{ . }}{{ end }}:6379/0{{ $options }}'
     {{- end }}
+{{- if not $host }}
 {{- include "rapid.vaultSecret" (dict "root" . "name" "rapid-valkey-passwords") }}
     {{- range $roles }}
     {{ . }}: '{{ include "rapid.entry" (printf "valkey-%s-password" .) }}'
@@ -13,6 +15,7 @@
     {{- if .Values.neighbours.enabled }}
     neighbours: '{{ include "rapid.entry" "redis-password" }}'
     {{- end }}
+{{- end }}
 {{- include "rapid.vaultSecret" (dict "root" . "name" "rapid-results") }}
     url: '{{ include "rapid.entry" "results-url" }}'
 {{- include "rapid.vaultSecret" (dict "root" . "name" "rapid-display-token") }}

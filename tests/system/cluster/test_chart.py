@@ -1,9 +1,13 @@
 """The Helm chart: valid, the source of the Kustomize overlays, and at the summit in step with Phalanx and our settings."""
 
+import asyncio
+import contextlib
 import json
 import os
 import re
+import sys
 from collections import Counter
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
@@ -33,10 +37,24 @@ from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.system.cluster.elastic import ScalingPolicy
 from rapid.system.elastic import read_policies
 from rapid.system.settings import RoleSettings, make_settings
-from tests.cluster.chart import CHART, SUMMIT, VAULT, helm, make_secrets, needs_helm, read_script_url, render_chart
+from tests.cluster.chart import (
+    CHART,
+    LATISS,
+    LATISS_AS_GUEST,
+    SUMMIT,
+    VAULT,
+    helm,
+    make_secrets,
+    needs_helm,
+    read_script_url,
+    render_chart,
+)
 from tests.cluster.manifests import K8S, OVERLAYS, list_pods, needs_kubectl, render
+from tests.integration.rapid.head.requests.real_ocps import SalIndex, start_ocps
 from tests.support.failover import run_server
+from tests.support.fork_server import ForkedProcess
 from tests.support.neighbours import needs
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = needs_helm
 
@@ -86,7 +104,7 @@ def index(objects) -> dict[tuple[str, str], Any]:
     return indexed
 
 
-@pytest.mark.parametrize("arguments", [(), SUMMIT], ids=["small", "summit"])
+@pytest.mark.parametrize("arguments", [(), SUMMIT, LATISS], ids=["small", "summit", "latiss"])
 def test_the_chart_passes_the_linter(arguments):
     process = helm("lint", "--strict", str(CHART), *arguments)
     assert process.returncode == 0, process.stdout
@@ -191,8 +209,9 @@ def test_the_schema_has_our_duties_and_keys():
     assert set(telemetry["propertyNames"]["enum"]) == set(TelemetryConfig.model_fields) - {"password"}
 
 
-def test_vault_provides_every_secret_that_the_pods_of_the_summit_need():
-    objects = render_chart(*SUMMIT)
+@pytest.mark.parametrize("arguments", [SUMMIT, LATISS, LATISS_AS_GUEST], ids=["lsstcam", "latiss", "guest"])
+def test_vault_provides_every_secret_that_the_pods_of_the_summit_need(arguments):
+    objects = render_chart(*arguments)
     secrets = make_secrets(objects)
     assert "{%" not in json.dumps(secrets)
     for name, pod in list_pods(objects):
@@ -408,9 +427,10 @@ def test_the_publisher_of_the_summit_may_write_calibs_and_pointing_offsets(read_
     assert {str(publish.calibs), str(publish.publish_pointing)} <= writable
 
 
-def test_the_roles_and_the_neighbours_log_in_to_the_valkey_of_the_summit(tmp_path):
-    """Run the pod's two containers here, with their arguments, secrets and configuration."""
-    objects, port = render_chart(*SUMMIT), free_port()
+@contextlib.contextmanager
+def run_valkey_pod(objects, tmp_path: Path) -> Iterator[int]:
+    """Run the pod's two containers here, with their arguments, secrets and configuration, and yield the port."""
+    port = free_port()
     secrets, pod = make_secrets(objects), dict(list_pods(objects))["rapid-valkey"]
     for folder in ("passwords", "valkey"):
         (tmp_path / folder).mkdir()
@@ -422,6 +442,13 @@ def test_the_roles_and_the_neighbours_log_in_to_the_valkey_of_the_summit(tmp_pat
     text = settings["data"]["valkey.conf"].replace("/run/", f"{tmp_path}/").replace("dir /data", "")
     (tmp_path / "valkey.conf").write_text(text)
     with run_server(tmp_path / "data", tmp_path / "valkey.conf", "--port", port):
+        yield port
+
+
+def test_the_roles_and_the_neighbours_log_in_to_the_valkey_of_the_summit(tmp_path):
+    objects = render_chart(*SUMMIT)
+    secrets = make_secrets(objects)
+    with run_valkey_pod(objects, tmp_path) as port:
         for url in secrets["rapid-redis"].values():
             with redis.Redis.from_url(url.replace("rapid-valkey:6379", f"127.0.0.1:{port}")) as role:
                 assert role.ping()
@@ -439,3 +466,128 @@ def test_the_roles_and_the_neighbours_log_in_to_the_valkey_of_the_summit(tmp_pat
     assert service["spec"]["ports"] == [{"name": "redis", "port": 6379, "targetPort": "redis"}]
     assert alias["metadata"]["namespace"] == "rapid-analysis"
     assert alias["spec"]["externalName"] == "redis-service.rapid.svc.cluster.local"
+
+
+def list_shared_names(objects) -> set[tuple[str, str]]:
+    """Return what a release claims outside its namespace."""
+    names = set()
+    for item in objects:
+        kind, metadata = item["kind"], item["metadata"]
+        if "namespace" in metadata or kind.startswith(("PriorityClass", "Cluster")):
+            names.add((kind, metadata["name"]))
+        if kind == "GafaelfawrIngress":
+            names.add(("URL", item["template"]["spec"]["rules"][0]["http"]["paths"][0]["path"]))
+        if metadata["name"] == "rapid-results":
+            names.add(("Vault", item["spec"]["path"]))
+        if metadata["name"] == "rapid-dashboard":
+            names |= {("dashboard", json.loads(text)["uid"]) for text in item["data"].values()}
+    return names
+
+
+def test_two_releases_share_no_name_and_the_first_keeps_its_own():
+    alike = "--set=shadow=true,monitoring=true,pooler.enabled=true,pooler.namespace=cloudnativepg,pooler.cluster=one"
+    first = list_shared_names(render_chart(*SUMMIT, alike))
+    second = list_shared_names(render_chart(*LATISS_AS_GUEST, alike))
+    assert first == {
+        ("PriorityClass", "rapid-current-minus-1"),
+        ("PriorityClass", "rapid-backlog-minus-10"),
+        ("KafkaUser", "rapid"),
+        ("VaultSecret", "rapid-kafka-password"),
+        ("Pooler", "rapid-pooler"),
+        ("PodDisruptionBudget", "rapid-pooler"),
+        ("URL", "/rapid"),
+        ("Vault", "secret/phalanx/summit/rapid"),
+        ("dashboard", "rapid-analysis"),
+    }
+    assert len(second) == len(first)
+    assert not first & second
+
+
+@pytest.mark.parametrize(("arguments", "namespace"), [(SUMMIT, "rapid"), (LATISS, "rapid-latiss")])
+def test_the_rules_of_prometheus_watch_only_their_own_release(arguments, namespace):
+    (rules,) = find(render_chart(*arguments, "--set=monitoring=true"), "PrometheusRule", "rapid")
+    for rule in rules["spec"]["groups"][0]["rules"]:
+        assert set(re.findall(r'rapid_\w+(?:{namespace="([^"]*)")?', rule["expr"])) == {namespace}
+        assert "}{" not in rule["expr"]
+
+
+def test_latiss_begins_in_shadow_mode_with_its_own_kafka_user(read_settings):
+    objects = render_chart(*LATISS)
+    head = read_settings(objects, "rapid-head")
+    assert (head.camera, head.import_calibs) == ("LATISS", "LATISS")
+    assert not any(map(head.has_duty, Duty))
+
+    kafka, (user,) = parse_kafka(head.kafka), find(objects, "KafkaUser", "rapid-latiss")
+    readable = {rule["resource"]["name"] for rule in user["spec"]["authorization"]["acls"]}
+    assert readable == {f"{kafka.group}.", "lsst.s3.raw.latiss", *kafka.visits, *kafka.canceled}
+    assert head.kafka["options"]["sasl.username"] == "rapid-latiss"
+
+
+@pytest.mark.parametrize(
+    ("value", "message"),
+    [
+        ("settings.RAPID_RUBINTV=true", "RubinTV's keys name no camera"),
+        ("valkey.host=rapid-latiss", "another namespace"),
+        ("gafaelfawr.path=/rapid", "must not be /rapid"),
+    ],
+)
+def test_a_second_release_may_not_take_what_belongs_to_the_first(value, message):
+    assert message in helm("template", str(CHART), *LATISS_AS_GUEST, f"--set={value}").stderr
+
+
+def test_a_guest_has_the_logins_of_its_host_and_is_admitted_to_its_valkey():
+    host, guest = render_chart(*SUMMIT), render_chart(*LATISS_AS_GUEST)
+    assert not [item for item in guest if re.search("valkey|redis-service", item["metadata"]["name"])]
+    assert len({find(objects, "VaultSecret", "rapid-redis")[0]["spec"]["path"] for objects in (host, guest)}) == 1
+    assert "@rapid-valkey.rapid:6379/0" in make_secrets(guest)["rapid-redis"]["head"]
+    assert '"rapid-latiss"' in json.dumps(find(host, "NetworkPolicy", "rapid-valkey")[0]["spec"]["ingress"])
+
+
+@contextlib.contextmanager
+def run_head(arguments, port: int, folder: Path) -> Iterator[RapidClient]:
+    """Run a release's head with its camera and login, and yield the client of a script."""
+    objects = render_chart(*arguments)
+    camera = find(objects, "ConfigMap", "rapid-settings")[0]["data"]["RAPID_CAMERA"]
+    logins = make_secrets(objects)["rapid-redis"]
+    urls = {role: re.sub(r"@.*:6379", f"@127.0.0.1:{port}", url) for role, url in logins.items()}
+    (folder / camera / "raws").mkdir(parents=True)
+    environment = os.environ | {
+        "RAPID_CAMERA": camera,
+        "RAPID_REDIS_URL": urls["head"],
+        "RAPID_RAWS": str(folder / camera / "raws"),
+        "RAPID_DATA": str(folder / camera / "data"),
+    }
+    head = ForkedProcess([sys.executable, "-m", "rapid", "head"], env=environment)
+    try:
+        with RapidClient(urls["script"], camera) as script:
+            yield script
+    finally:
+        head.terminate()
+        head.wait(TIMEOUT_S)
+
+
+@pytest.mark.parametrize(
+    "is_real", [False, pytest.param(True, marks=needs("OCPS_CHECKOUT"))], ids=["push", "real OCPS"]
+)
+async def test_one_ocps_reaches_the_heads_of_both_cameras(tmp_path, monkeypatch, is_real):
+    values = {"LSSTCam-FROM-OCS_EXPOSURES": "2026112000012", "LATISS-FROM-OCS_EXPOSURES": "2026112000034"}
+    with (
+        run_valkey_pod(render_chart(*SUMMIT), tmp_path) as port,
+        run_head(SUMMIT, port, tmp_path) as lsstcam,
+        run_head(LATISS_AS_GUEST, port, tmp_path) as latiss,
+    ):
+        if is_real:
+            for name, value in {"HOST": "127.0.0.1", "PORT": port, "PASSWORD": VAULT["redis-password"]}.items():
+                monkeypatch.setenv(f"REDIS_{name}", str(value))
+            ocps = await start_ocps(SalIndex.RA, "", monkeypatch)
+            with ocps.redis:
+                await ocps.cmd_execute.set_start(config=json.dumps(values))
+        else:
+            with redis.Redis("127.0.0.1", port, password=VAULT["redis-password"]) as connection:
+                for key, value in values.items():
+                    connection.lpush(key, value)
+
+        for script, exposure in zip((lsstcam, latiss), values.values(), strict=True):
+            await asyncio.to_thread(wait_until, script.recent)
+            (request,) = await asyncio.to_thread(script.recent)
+            assert (request.source, list(request.spec.select.exposures)) == ("ocs", [int(exposure)])

@@ -1,0 +1,68 @@
+# LATISS at the summit, as the application rapid-latiss of Phalanx. Use this file in place of values-summit.yaml.
+# Addresses are those of lsst-sqre/phalanx (650a0ef2c). See docs/howto/summit.md.
+instance: latiss
+shadow: true
+
+image: ghcr.io/rapid-analysis/rapid-stack:0.5.0
+imagePullSecrets: [pull-secret]
+userId: 73006
+
+settings:
+  RAPID_CAMERA: LATISS
+  RAPID_RAWS: s3://rubinobs-raw-latiss/LATISS
+  RAPID_OLDEST_NIGHT: current
+  RAPID_PRODUCTS_URL: s3://rubin-rapid-products/LATISS
+  RAPID_IMPORT_CALIBS: LATISS
+  RAPID_PUBLISH_RUBINTV: s3://rubintv?endpoint_url=https://s3.rubintv.cp.lsst.org&profile=summit-data-summit
+  RAPID_PUBLISH_CONSDB: http://consdb-pq.consdb:8080/consdb
+  RAPID_PUBLISH_SASQUATCH: {url: "http://sasquatch-rest-proxy.sasquatch:8082", namespace: lsst.dm.rapid.latiss}
+  RAPID_EXPOSURE_LOG: https://summit-lsp.lsst.codes/exposurelog/messages
+  # RubinTV's admin page and cluster status name no camera, and belong to LSSTCam.
+  RAPID_RUBINTV: "false"
+  RAPID_PUBLISH_CLUSTER: "false"
+  AWS_ENDPOINT_URL: https://s3-butler.cp.lsst.org
+  AWS_PROFILE: butler
+  AWS_REQUEST_CHECKSUM_CALCULATION: WHEN_REQUIRED
+  LSST_RESOURCES_S3_PROFILE_butler: https://s3-butler.cp.lsst.org
+  DAF_BUTLER_REPOSITORY_INDEX: /project/data-repos.yaml
+  PGCONNECT_TIMEOUT: "10"
+  USER: rapid # The image has no entry for this user id.
+
+roles:
+  head: {replicas: 2}
+  publish: {replicas: 1}
+
+workers:
+  # One worker stays free for the newest exposure while the other builds a calib.
+  science: {replicas: 2, maxUnavailable: 50%}
+
+volumes:
+  calibs: {server: nfs-project.cp.lsst.org, path: /project/rapid/calibs-latiss}
+
+valkey:
+  persistent: false
+  resources: {limits: {ephemeral-storage: 6Gi}}
+  # host: rapid # Beside LSSTCam, use its Valkey, because OCPS:101 knows only one.
+
+scripts: {enabled: true, namespaces: [obssys]}
+neighbours: {enabled: true, namespaces: [uws]}
+vault: {enabled: true}
+monitoringLabels: {lsst.io/monitor: "true", lsst.io/rule: "true"}
+
+butler:
+  enabled: true
+  databaseUser: oods
+  mounts:
+    - {name: auxtel-data, mountPath: /repo/LATISS, server: nfs-auxtel.cp.lsst.org, path: /auxtel/repo/LATISS}
+    - {name: project-shared, mountPath: /project, server: nfs-project.cp.lsst.org, path: /project, readOnly: true}
+
+kafka:
+  enabled: true
+  topics:
+    notifications: [lsst.s3.raw.latiss]
+    visits: [lsst.sal.ScriptQueue.logevent_nextVisit]
+    canceled: [lsst.sal.ScriptQueue.logevent_nextVisitCanceled]
+
+telemetry: {url: "http://sasquatch-influxdb-enterprise-data.sasquatch:8086", user: efdreader}
+
+gafaelfawr: {enabled: true, path: /rapid-latiss, steerScope: "write:rapid"}
