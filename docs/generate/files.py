@@ -19,7 +19,7 @@ from rapid.definitions.pipeline.models import Pipeline, Rule, ValueCondition
 from rapid.ingest.files import FileRule
 from rapid.outside.kafka.models import KafkaConfig
 from rapid.outside.telemetry.models import TelemetryConfig
-from replay.checking.compare import Tolerances
+from replay.checking.tolerances import Tolerances
 from replay.injection.kinds import FAULT_KINDS
 from replay.playing.faults import Await, PayloadFault, ProcessFault, RawFault
 from replay.simulated.plan import NightPlan

@@ -250,9 +250,9 @@ def compare(
 
     Example: rapid campaign compare prompt newpsf --html newpsf.html
     """
-    from replay.checking.compare import Tolerance, Tolerances, load_tolerances
     from replay.checking.compare_runs import compare_runs, compare_verdicts
     from replay.checking.report import render_html, render_text, serialize_report
+    from replay.checking.tolerances import Tolerance, Tolerances, load_tolerances
 
     camera_definition, results = stores.camera, stores.results
     stored_nights = frozenset(day for day, _ in results.nights(camera_definition.name))

@@ -64,7 +64,13 @@ class ConsDBClient(ResultsDestination):
     outbox: Mapping[str, Any] = {"n_parallel": 2}
 
     def __init__(
-        self, url: str, *, token: str = "", instrument: str = "", products: ProductsStore | None = None
+        self,
+        url: str,
+        *,
+        token: str = "",
+        instrument: str = "",
+        products: ProductsStore | None = None,
+        caller: HttpClient | None = None,
     ) -> None:
         if not url.startswith(("http://", "https://")):
             raise ConfigurationError("publish_consdb", "is not http:// or https://")
@@ -73,7 +79,7 @@ class ConsDBClient(ResultsDestination):
         self.instrument = instrument
         self._products = products
         self._column_metrics = load_columns()
-        self._http = HttpClient()
+        self._http = caller or HttpClient()
         self._headers = {"Content-Type": "application/json", "Accept": "application/json"}
         if token:
             self._headers["Authorization"] = f"Bearer {token}"

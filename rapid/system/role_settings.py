@@ -174,6 +174,10 @@ class RoleSettings(Settings, DisplayOptions):
         ge=100,
         description="Memory that the process of a gather's `visit_pipeline` may allocate [MB]; unlimited if unset.",
     )
+    draw_plots: bool = Field(
+        default=True,
+        description="Whether gathers make plots, visit tables and movies. Most replays make them only if this is set.",
+    )
     movie_period_s: float = Field(
         default=600.0, gt=0, description="Interval between updates of the current night's movie and statistics [s]."
     )

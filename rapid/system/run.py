@@ -335,7 +335,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
             fit_process.start()
         preload_task = asyncio.create_task(asyncio.to_thread(_preload_summary_libraries))
         missing_plots_task = asyncio.create_task(plot_queue.enqueue_missing(results, camera.name))
-        plot_task = asyncio.create_task(plot_queue.run(stop))
+        plot_task = asyncio.create_task(plot_queue.run(stop) if settings.draw_plots else stop.wait())
         trend_task = asyncio.create_task(trends.run(stop))
         side_work = [gatherer.read_ahead(camera.name)] if len(camera.detectors) > 1 else []
         if settings.publish_aos:

@@ -128,6 +128,7 @@ class Supervisor:
         pool_workers: Mapping[str, int] | None = None,
         embedded: bool = True,
         with_display: bool = True,
+        with_publisher: bool = True,
         backoff_s: float = INITIAL_BACKOFF_S,
         max_backoff_s: float = MAX_BACKOFF_S,
     ) -> None:
@@ -141,7 +142,7 @@ class Supervisor:
         names = [*_make_process_names("head", n_heads), *_make_process_names("gather", n_gathers)]
         if with_display:
             names.append("display")
-        if has_destinations(settings):
+        if with_publisher and has_destinations(settings):
             names.append("publish")
         if needs_ingest(settings):
             names.append("ingest")

@@ -10,95 +10,18 @@ import statistics
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from pathlib import Path
 from typing import Any, TypeVar
 
-from pydantic import Field, ValidationError
-
-from rapid.base.text.site_files import read_yaml
-from rapid.base.text.validation_errors import describe_file_error
 from rapid.board.requests.models import PROMPT, RequestState
-from rapid.definitions.exposure.site_fields import MetricPattern
-from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import Scalar
 from replay.checking.compare_outcomes import compare_outcomes, compare_verdicts
-from replay.checking.findings import Finding, FindingKind
+from replay.checking.compare_outputs import compare_outputs, find_other_choices, find_skipped_exposures
+from replay.checking.findings import VERDICT_KINDS, Finding, FindingKind
 from replay.checking.same_requests import ComparableRuns, RequestPair, comparable_runs, pair_requests
+from replay.checking.tolerances import Tolerance, Tolerances
 from replay.recording.dead_letters import find_unreproduced_errors
 from replay.recording.models import APPLIED_CALIBS, RecordedSummary, Recording, ResultTable
-
-RATE_SUFFIXES = ("_per_s", "_e_s", "_adu_s")
-
-
-class Tolerance(FrozenModel):
-    """The allowed difference of a metric: the larger of a relative and an absolute tolerance."""
-
-    rel: float = Field(default=0.0, ge=0, allow_inf_nan=False, description="Fraction of the expected value.")
-    abs: float = Field(default=0.0, ge=0, allow_inf_nan=False, description="In the metric's unit.")
-
-    def covers(self, expected: float, actual: float) -> bool:
-        """Whether a value is within the tolerance."""
-        return abs(actual - expected) <= max(self.abs, self.rel * abs(expected))
-
-    def excess(self, expected: float, actual: float) -> float:
-        """Return a difference as a multiple of the allowed one."""
-        allowed = max(self.abs, self.rel * abs(expected))
-        difference = abs(actual - expected)
-        return difference / allowed if allowed else (math.inf if difference else 0.0)
-
-
-class LatencyBudget(FrozenModel):
-    """Allowed latencies of summaries as multiples of the recorded ones, after scaling for the speed of the machine."""
-
-    median: float = Field(default=3.0, gt=0, description="For the median of the night.")
-    worst: float = Field(default=5.0, gt=0, description="For the slowest exposure.")
-    slack_s: float = Field(default=2.0, ge=0, description="Margin that is added to each budget [s].")
-
-
-class Tolerances(FrozenModel):
-    """The tolerances of a comparison. Keys of ``metrics`` may contain ``*``; the longest matching key applies."""
-
-    default: Tolerance = Tolerance(rel=1e-3, abs=1e-6)
-    metrics: dict[MetricPattern, Tolerance] = Field(default_factory=dict)
-    ignore: tuple[str, ...] = Field(
-        default=(),
-        description="Metrics to leave out. If unset, these are times (`*_s`), but not rates.",
-    )
-    pipelines: tuple[str, ...] = Field(default=(), description="Pipelines to compare; all if empty.")
-    latency: LatencyBudget | None = Field(
-        default=LatencyBudget(), description="If unset, a replay beyond the default budget gets only a note."
-    )
-    control: tuple[str, ...] = Field(
-        default=(), description="Fields of the control state that must be the same for each exposure."
-    )
-    versions: bool = Field(default=False, description="Whether exposures must have the same number of summaries.")
-    extra: bool = Field(default=False, description="Whether additional exposures and detectors are allowed.")
-
-    def for_metric(self, metric: str) -> Tolerance | None:
-        """Return the tolerance of a metric; None if it is not compared."""
-        is_time = metric.endswith("_s") and not metric.endswith(RATE_SUFFIXES)
-        if is_time and "ignore" not in self.model_fields_set:
-            return None
-        if any(fnmatch.fnmatchcase(metric, pattern) for pattern in self.ignore):
-            return None
-        matching = [key for key in self.metrics if fnmatch.fnmatchcase(metric, key)]
-        return self.metrics[max(matching, key=len)] if matching else self.default
-
-
-def load_tolerances(path: Path) -> Tolerances:
-    """Read tolerances from YAML.
-
-    Raises
-    ------
-    ConfigurationError
-        Raised, naming the field, for a file that is not valid.
-    """
-    try:
-        return Tolerances.model_validate(read_yaml(path, model=Tolerances, field="tolerances") or {})
-    except ValidationError as error:
-        field, reason = describe_file_error(error, path, Tolerances)
-        raise ConfigurationError(field or "tolerances", f"{path}: {reason}") from error
 
 
 @dataclass
@@ -134,7 +57,7 @@ class CheckReport:
     notes: list[str] = field(default_factory=list)
     """What was not compared, or may explain a difference."""
 
-    changed_grades: list[tuple[RecordedSummary, RecordedSummary]] = field(default_factory=list)
+    changed_verdicts: list[tuple[RecordedSummary, RecordedSummary]] = field(default_factory=list)
     n_verdicts: int = 0
     unused: tuple[str, ...] = ()
     """Metric patterns in the tolerances that match no metric."""
@@ -169,9 +92,14 @@ class CheckReport:
         has_outcomes = self.expected.outcome is not None and self.actual.outcome is not None
         return has_outcomes and self.has_compared_metrics and self.expected.manifest.is_exact
 
-    def add(self, kind: FindingKind, where: str, message: str, excess: float = 0.0) -> None:
+    @property
+    def compares_outputs(self) -> bool:
+        """Whether what has left the system is compared too."""
+        return self.compares_outcomes and bool(self.expected.outputs and self.actual.outputs)
+
+    def add(self, kind: FindingKind, where: str, message: str, excess: float = 0.0, *, topic: str = "") -> None:
         """Record a finding."""
-        self.findings.append(Finding(kind, where, message, excess))
+        self.findings.append(Finding(kind, where, message, excess, topic))
 
     def count(self) -> dict[str, int]:
         """Return how many findings of each kind there are."""
@@ -220,23 +148,31 @@ def compare_recordings(
     _compare_requests(report, effective_tolerances, pairs)
     if report.compares_outcomes and expected.outcome and actual.outcome:
         report.findings += compare_outcomes(expected.outcome, actual.outcome)
-    report.notes += _list_omissions(report)
+    if report.compares_outputs:
+        report.findings += compare_outputs(expected, actual, effective_tolerances)
+    report.notes += _list_omissions(report, effective_tolerances)
     report.findings += _compare_incidents(expected, actual)
     _compare_latencies(report, effective_tolerances)
     report.invariants = dict(actual.manifest.invariants)
     report.findings += [
-        Finding(FindingKind.INVARIANT, name, problem)
+        Finding(FindingKind.INVARIANT, name, problem, topic=name)
         for name, problems in report.invariants.items()
         for problem in problems
     ]
     return report
 
 
-def _list_omissions(report: CheckReport) -> Iterator[str]:
+def _list_omissions(report: CheckReport, tolerances: Tolerances) -> Iterator[str]:
     """Yield what the recording lacks, and which of its values no replay can repeat."""
     expected = report.expected
     if (expected.outcome is None) != (report.actual.outcome is None) and expected.manifest.incident is None:
         yield "grades, alerts, calibs and tables were not compared, because one of the recordings has only metrics"
+    if report.compares_outcomes and not report.compares_outputs:
+        yield "what is sent to other systems was not compared, because one of the recordings is too old to have it"
+    if report.compares_outputs and (exposures := find_other_choices(expected, report.actual)):
+        yield f"the selected CCDs of {_format_numbers(exposures)} were not compared, because the pattern or load differs"
+    if report.compares_outputs and (exposures := find_skipped_exposures(expected, report.actual, tolerances)):
+        yield f"the outputs of {_format_numbers(exposures)}, and the details of later alerts, were not compared"
     for name in expected.inputs.not_recorded if expected.inputs else ():
         yield f"the recording lacks {name}"
     for reason in sorted({summary.not_repeatable for summary in expected.summaries} - {""}):
@@ -264,6 +200,7 @@ def _find_unused_tolerances(expected: Recording, tolerances: Tolerances) -> tupl
     """Return the names in the tolerances that match no metric, perhaps because of a spelling mistake."""
     metrics = {metric for record in expected.summaries for metric in record.metrics | record.checks}
     metrics |= {path.rpartition("/")[2] for record in expected.results for path in record.metrics | record.details}
+    metrics |= {column.rpartition("/")[2] for table in expected.outputs for column in table.columns}
     return tuple(key for key in tolerances.metrics if not fnmatch.filter(metrics, key))
 
 
@@ -346,10 +283,11 @@ def _compare_verdict(
     if not report.compares_outcomes or recorded.verdict is None:
         return
     report.n_verdicts += 1
-    for finding in compare_verdicts(recorded, replayed, location):
+    tolerance = tolerances.for_output("advice") or tolerances.default
+    for finding in compare_verdicts(recorded, replayed, location, tolerance):
         report.findings.append(finding)
-        if finding.kind is FindingKind.GRADE:
-            report.changed_grades.append((recorded, replayed))
+        if finding.kind in VERDICT_KINDS:
+            report.changed_verdicts.append((recorded, replayed))
     _compare_values(report, tolerances, location, recorded.checks, replayed.checks)
 
 
@@ -419,7 +357,7 @@ def _compare_values(
         if not _is_number(expected) or not _is_number(actual):
             if type(expected) is not type(actual) or expected != actual:
                 kind = FindingKind.MISSING_METRIC if actual is None else FindingKind.METRIC
-                report.add(kind, location, f"{metric}: {actual!r} instead of {expected!r}", math.inf)
+                report.add(kind, location, f"{metric}: {actual!r} instead of {expected!r}", math.inf, topic=metric)
             continue
         recorded_value, replayed_value = float(expected or 0), float(actual or 0)
         differences = report.differences.setdefault(metric, MetricDifferences(metric, tolerance))
@@ -430,7 +368,7 @@ def _compare_values(
             differences.n_outside += 1
             excess = tolerance.excess(recorded_value, replayed_value)
             message = f"{metric}: {replayed_value:.6g} instead of {recorded_value:.6g}, {_format_excess(excess)} what is allowed"
-            report.add(FindingKind.METRIC, location, message, excess)
+            report.add(FindingKind.METRIC, location, message, excess, topic=metric)
 
 
 def _format_excess(excess: float) -> str:

@@ -1,12 +1,16 @@
-"""Compare the results that are words and need no tolerance: verdicts, alerts and the states of calibs."""
+"""Compare the results that are words: verdicts, alerts and the states of calibs."""
 
 from collections.abc import Iterable, Iterator
 
 from replay.checking.findings import Finding, FindingKind
-from replay.recording.models import NightOutcome, RecordedSummary
+from replay.checking.sentences import contradicts
+from replay.checking.tolerances import Tolerance
+from replay.recording.models import NightOutcome, RecordedSummary, RecordedVerdict
 
 
-def compare_verdicts(recorded: RecordedSummary, replayed: RecordedSummary, location: str) -> Iterator[Finding]:
+def compare_verdicts(
+    recorded: RecordedSummary, replayed: RecordedSummary, location: str, tolerance: Tolerance
+) -> Iterator[Finding]:
     """Yield the most important difference between the verdicts of two summaries, if there is one."""
     then = recorded.verdict
     now = replayed.verdict
@@ -23,6 +27,21 @@ def compare_verdicts(recorded: RecordedSummary, replayed: RecordedSummary, locat
     elif replayed.first_verdict != recorded.first_verdict:
         message = f"{replayed.first_verdict} instead of {recorded.first_verdict}"
         yield Finding(FindingKind.FIRST_VERDICT, location, message)
+    elif not (recorded.is_outdated or replayed.is_outdated):
+        yield from _compare_facts(then, now, location, tolerance)
+
+
+def _compare_facts(
+    then: RecordedVerdict, now: RecordedVerdict, location: str, tolerance: Tolerance
+) -> Iterator[Finding]:
+    if then.components is None or now.components is None:
+        return  # The recording is of an earlier format.
+    if now.components != then.components:
+        yield Finding(FindingKind.CAUSE, location, f"{_join(now.components)} instead of {_join(then.components)}")
+    elif contradicts(then.action, now.action, tolerance.covers, needs_all_facts=True):
+        yield Finding(FindingKind.ADVICE, location, f'"{now.action}" instead of "{then.action}"')
+    elif contradicts(then.text, now.text, tolerance.covers):
+        yield Finding(FindingKind.CAUSE, location, f'"{now.text}" instead of "{then.text}"')
 
 
 def _join(names: Iterable[str]) -> str:
@@ -32,7 +51,8 @@ def _join(names: Iterable[str]) -> str:
 def compare_outcomes(recorded: NightOutcome, replayed: NightOutcome) -> Iterator[Finding]:
     """Yield the differences in the alerts and the calibs of two nights."""
     for alert in sorted(set(recorded.alerts) ^ set(replayed.alerts)):
-        yield Finding(FindingKind.ALERT, "missing" if alert in recorded.alerts else "new", alert)
+        change = "missing" if alert in recorded.alerts else "new"
+        yield Finding(FindingKind.ALERT, change, alert, topic=f"{change} {alert.partition(' ')[0]}")
 
     for name in sorted(recorded.calibs.keys() | replayed.calibs.keys()):
         then = recorded.calibs.get(name, "not built")

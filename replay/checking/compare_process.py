@@ -7,9 +7,9 @@ from rapid.display.api.campaigns.compare import CompareResponse, CompareTask
 from rapid.display.api.campaigns.models import RunComparison
 from rapid.errors import FieldError, StoreError
 from rapid.stores.results.store import open_results
-from replay.checking.compare import Tolerance, Tolerances
 from replay.checking.compare_runs import compare_runs
 from replay.checking.report import render_html, serialize_report
+from replay.checking.tolerances import Tolerance, Tolerances
 
 NICENESS = 5
 """Lowers the priority of this process, so that the running night is not slowed down."""

@@ -10,7 +10,8 @@ from datetime import UTC, datetime
 from rapid.errors import ConfigurationError
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
-from replay.checking.compare import CheckReport, Tolerances, compare_recordings
+from replay.checking.compare import CheckReport, compare_recordings
+from replay.checking.tolerances import Tolerances
 from replay.recording.models import Manifest, RecordedSummary, Recording, ResultTable
 from replay.recording.outcome import read_outcome
 

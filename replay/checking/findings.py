@@ -12,6 +12,7 @@ class FindingKind(StrEnum):
     ADVICE = "other advice"
     FIRST_VERDICT = "verdict at the time"
     ALERT = "alert"
+    SELECTION = "other CCDs"
     CALIB = "other calib"
     MISSING_EXPOSURE = "missing exposure"
     EXTRA_EXPOSURE = "extra exposure"
@@ -22,11 +23,16 @@ class FindingKind(StrEnum):
     CONTROL = "other control"
     MISSING_METRIC = "missing metric"
     METRIC = "other value"
+    OUTPUT = "other output"
     VERSIONS = "versions"
     REQUEST = "request"
     FAILURE = "other failure"
     LATENCY = "latency"
     INVARIANT = "invariant"
+
+
+VERDICT_KINDS = frozenset({FindingKind.GRADE, FindingKind.CAUSE, FindingKind.ADVICE})
+"""The differences that the texts of the two verdicts show."""
 
 
 @dataclass(frozen=True)
@@ -38,3 +44,7 @@ class Finding:
     message: str
     excess: float = 0.0
     """Difference of a value, as a multiple of the allowed one."""
+    topic: str = ""
+    """The metric or column. A report shows one example of each."""
+    source: str = ""
+    """The destination, if an output differs."""

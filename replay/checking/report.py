@@ -3,13 +3,21 @@
 import math
 import statistics
 from collections.abc import Iterable
+from itertools import zip_longest
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 from rapid.base.text.plurals import pluralize
 from replay.checking.compare import CheckReport, MetricDifferences
-from replay.checking.findings import Finding, FindingKind
-from replay.recording.models import PixelKind
+from replay.checking.findings import VERDICT_KINDS, Finding, FindingKind
+from replay.recording.models import PixelKind, RecordedSummary
+
+T = TypeVar("T")
+
+MAX_VERDICTS = 3
+MAX_METRICS = 5
+MAX_LINE_LENGTH = 200
+"""The limits with which the text fits on one screen."""
 
 MAX_JSON_FINDINGS = 1000
 """Maximum number of findings in the JSON report."""
@@ -21,35 +29,73 @@ _PIXEL_DIFFERENCE_REASONS = {
 }
 
 
-def render_text(report: CheckReport, *, limit: int = 40) -> str:
-    """Return a comparison as text.
+def render_text(report: CheckReport, *, limit: int = 14) -> str:
+    """Return a comparison as one screen of text: the changed verdicts, the metrics, and examples of the findings.
 
     Parameters
     ----------
     limit
-        Maximum number of findings to list.
+        Maximum number of examples.
     """
-    lines = [_format_result_line(report), _describe_scope(report), *(f"note: {note}" for note in report.notes)]
-    if report.findings:
-        lines += ["", *(_finding_line(finding) for finding in _sort_findings(report.findings)[:limit])]
-        if len(report.findings) > limit:
-            lines.append(f"and {len(report.findings) - limit} more")
-        lines.append("")
-    if report.invariants:
-        lines.append(
-            "invariants  "
-            + "  ".join(
-                f"{name} {'holds' if not problems else f'BROKEN ({len(problems)})'}"
-                for name, problems in report.invariants.items()
-            )
-        )
-    if report.differences:
-        lines += ["", f"{'metric':36}{'values':>8}{'outside':>9}{'worst / allowed':>17}"]
-        lines += [
-            f"{difference.metric:36}{len(difference.expected):>8}{difference.n_outside:>9}{_format_excess(difference.worst):>17}"
-            for difference in _worst_first(report.differences.values())[:12]
-        ]
-    return "\n".join(lines)
+    sections = [
+        _list_verdicts(report),
+        [_format_result_line(report), _describe_scope(report), *(f"note: {note}" for note in report.notes)],
+        _list_metrics(report),
+        _list_examples(report, limit),
+    ]
+    return "\n\n".join("\n".join(lines) for lines in sections if lines)
+
+
+def _list_verdicts(report: CheckReport) -> list[str]:
+    by_change: dict[object, list[tuple[RecordedSummary, RecordedSummary]]] = {}
+    for pair in report.changed_verdicts:
+        change = tuple(one.verdict and (one.verdict.headline, one.verdict.causes) for one in pair)
+        by_change.setdefault(change, []).append(pair)
+
+    lines = []
+    for then, now in _take_turns(by_change.values())[:MAX_VERDICTS]:
+        for label, verdict in ((f"{then.exposure} was:", then.verdict), ("now:", now.verdict)):
+            lines.append(f"{label:>18} {verdict.text if verdict else 'No verdict.'}")
+    if (n_more := len(report.changed_verdicts) - MAX_VERDICTS) > 0:
+        lines.append(f"and {pluralize(n_more, 'more changed verdict')}")
+    return lines
+
+
+def _list_metrics(report: CheckReport) -> list[str]:
+    shown = [one for one in _worst_first(report.differences.values()) if one.n_outside or report.is_good]
+    lines = [
+        f"{one.metric:36}{len(one.expected):>8}{one.n_outside:>9}{_format_excess(one.worst):>17}"
+        for one in shown[:MAX_METRICS]
+    ]
+    return [f"{'metric':36}{'values':>8}{'outside':>9}{'worst / allowed':>17}", *lines] if lines else []
+
+
+def _list_examples(report: CheckReport, limit: int) -> list[str]:
+    groups = _group_findings(finding for finding in report.findings if finding.kind not in VERDICT_KINDS)
+    lines = []
+    for example, *others in groups[:limit]:
+        line = f"{example.kind.value:13} {example.where}: {example.message}"
+        if len(line) > MAX_LINE_LENGTH:
+            line = f"{line[:MAX_LINE_LENGTH]}…"
+        lines.append(f"{line} (and {len(others)} more)" if others else line)
+    if len(groups) > limit:
+        lines.append(f"and {pluralize(sum(map(len, groups[limit:])), 'more finding')}")
+    return lines
+
+
+def _group_findings(findings: Iterable[Finding]) -> list[list[Finding]]:
+    """Return the findings by topic. Kinds and destinations take turns, so that a change of one hides no other."""
+    sections: dict[tuple[FindingKind, str], dict[str, list[Finding]]] = {}
+    for finding in _sort_findings(findings):
+        topics = sections.setdefault((finding.kind, finding.source), {})
+        topics.setdefault(finding.topic, []).append(finding)
+    # The shortest message is usually about the value that has changed, and the longer ones quote it.
+    return _take_turns(sorted(topics.values(), key=lambda group: len(group[0].message)) for topics in sections.values())
+
+
+def _take_turns(lists: Iterable[list[T]]) -> list[T]:
+    """Return the first item of each list, then the second of each, and so on."""
+    return [item for turn in zip_longest(*lists) for item in turn if item is not None]
 
 
 def _format_result_line(report: CheckReport) -> str:
@@ -68,6 +114,8 @@ def _describe_scope(report: CheckReport) -> str:
     exposures = {summary.exposure for summary in report.expected.summaries}
     title = f"{manifest.title}: " if manifest.title else ""
     values = f"{report.n_values} values compared"
+    if report.compares_outputs:
+        values += f", and {pluralize(len(report.expected.outputs), 'output')}"
     if report.n_verdicts:
         values = f"{pluralize(report.n_verdicts, 'verdict')} and {values}"
     if report.is_orchestration_only:
@@ -80,10 +128,6 @@ def _describe_scope(report: CheckReport) -> str:
     if report.unused:
         values += f"; no metric is called {', '.join(report.unused)}, as the tolerances say"
     return f"{title}{manifest.camera}, {len(exposures)} exposures, {values}"
-
-
-def _finding_line(finding: Finding) -> str:
-    return f"{finding.kind.value:17} {finding.where}: {finding.message}"
 
 
 def _format_excess(value: float) -> str:
@@ -146,7 +190,7 @@ def render_html(report: CheckReport, *, title: str = "") -> str:
         result=_format_result_line(report),
         pictures={picture.exposure: picture.jpeg for picture in (*report.expected.pictures, *report.actual.pictures)},
         scope=_describe_scope(report),
-        findings=_sort_findings(report.findings),
+        findings=_take_turns(_group_findings(report.findings)),
         differences=_worst_first(report.differences.values()),
         latencies=[(name, then / recorded_unit_s, now / replayed_unit_s) for name, then, now in report.latencies],
     )

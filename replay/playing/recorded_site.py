@@ -10,7 +10,6 @@ from pathlib import Path
 from typing import Any
 
 from rapid.base.runtime.plugins import PAYLOADS, list_entry_points
-from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import CalibRecord
@@ -40,17 +39,7 @@ def restore_site(inputs: NightInputs, finder: FileFinder, folder: Path) -> dict[
     recorded: dict[str, Any] = dict(inputs.values.items())
     recorded |= {name: str(folder / path) for name, path in inputs.paths.items() if name != "metrics_path"}
     chosen_by_user = make_settings(inherit_from_running_system=False, uses_camera=False).model_fields_set
-    settings = {name: value for name, value in recorded.items() if name not in chosen_by_user}
-
-    # A night may be replayed at its own site, whose stores, destinations and receivers must stay untouched.
-    return settings | {
-        "results_url": str(data / "results.sqlite"),
-        "products_url": str(data / "products"),
-        "calibs_path": data / "calibs",
-        "import_calibs": "",  # the recorded calibs apply, not those that the Butler has now
-        "shadow": True,
-        "duties": Duty.REQUESTS.value,
-    }
+    return {name: value for name, value in recorded.items() if name not in chosen_by_user}
 
 
 def register_calib(results: ResultsStore, calib: CalibRecord) -> None:

@@ -15,6 +15,7 @@ from rapid.board.dispatch.board import JobQueue
 from rapid.board.requests.models import RequestRecord
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, RapidError, StoreError
 from rapid.stores.products.directory import DirectoryStore
@@ -93,6 +94,8 @@ class SystemOptions:
         Role settings that override the defaults and the settings of the night.
     start_timeout_s
         Timeout for the start of the head and the workers [s].
+    with_plots
+        Whether to draw plots, which are not compared, unless the setting ``draw_plots`` decides it.
 
     Raises
     ------
@@ -108,6 +111,7 @@ class SystemOptions:
     has_in_process_head: bool = False
     settings: Mapping[str, Any] | None = None
     start_timeout_s: float = START_TIMEOUT_S
+    with_plots: bool = False
 
     def __post_init__(self) -> None:
         if self.has_in_process_head and self.raws:
@@ -125,6 +129,18 @@ class SystemOptions:
             n_gathers=self.n_gathers or system.n_gathers,
             settings=system.settings | dict(self.settings or {}),
         )
+
+
+def _isolate(data: Path) -> dict[str, Any]:
+    """Return the settings that keep a replay away from the stores, destinations and receivers of the user's site."""
+    return {
+        "data": data,
+        "results_url": str(data / "results.sqlite"),
+        "products_url": str(data / "products"),
+        "calibs_path": data / "calibs",
+        "shadow": True,
+        "duties": Duty.REQUESTS.value,
+    }
 
 
 class ReplaySystem:
@@ -152,10 +168,13 @@ class ReplaySystem:
         self.bucket_proxy = make_bucket_proxy(self.options.raws)
         """The proxy for the bucket of raws, if outages of it can be simulated."""
         raws = self.bucket_proxy.url if self.bucket_proxy is not None else self.options.raws or str(self.raws)
-        defaults = {"camera": self.camera.name, "raws": raws, "data": self.folder / "data", "port": 0}
+        defaults = {"camera": self.camera.name, "raws": raws, "port": 0} | _isolate(self.folder / "data")
         self.settings: RoleSettings = make_settings(
             inherit_from_running_system=False, uses_camera=True, **(defaults | dict(self.options.settings or {}))
         )
+        if "draw_plots" not in self.settings.model_fields_set:
+            is_drawn = self.options.with_plots or self.options.with_display
+            self.settings = self.settings.model_copy(update={"draw_plots": is_drawn})
         role_settings = self.settings.model_copy(update={"build_calibs": False})  # see `replay.playing.calib_builds`
         self.supervisor = Supervisor(
             # The metrics port belongs to the head.
@@ -164,6 +183,7 @@ class ReplaySystem:
             n_heads=0 if self.options.has_in_process_head else self.options.n_heads or 1,
             n_gathers=self.options.n_gathers or 1,
             with_display=self.options.with_display,
+            with_publisher=not self.settings.shadow,
             # Each worker serves every pool, because more processes would take longer to start than a short night lasts.
             pool_workers=dict.fromkeys(find_dedicated_pools(default_pipeline_registry(), camera=self.camera.name), 0),
             backoff_s=0.1,
@@ -464,6 +484,8 @@ def replay_night(
     options = (options or SystemOptions()).with_defaults_from(recording.manifest.system)
     has_faults = any(isinstance(event, FaultEvent) for event in recording.events)
     is_paced = not (is_load_test or has_faults or recording.manifest.incident)
+    if is_load_test or recording.manifest.incident:
+        options = replace(options, with_plots=True)  # They are a part of the load.
 
     with contextlib.ExitStack() as stack:
         stack.enter_context(use_night_pipelines(recording, folder))
@@ -539,6 +561,12 @@ def camera_file(recording: Recording, folder: Path) -> str:
     name = recording.manifest.camera
     if not recording.manifest.camera_yaml:
         return name
+    # A second file would be based on the first one, if the camera is derived from the packaged one of its name.
+    for known_folder in filter(None, os.environ.get("RAPID_CAMERA_PATH", "").split(os.pathsep)):
+        known = Path(known_folder) / f"{name}.yaml"
+        if known.is_file() and known.read_bytes() == recording.manifest.camera_yaml.encode():
+            return str(known)
+
     path = folder / f"{name}.yaml"
     path.write_text(recording.manifest.camera_yaml, encoding="utf-8")
     try:

@@ -10,6 +10,7 @@ A recording is a folder, or a ``.zip`` with the same files. All of them except t
 ``results.jsonl``      results to compare with: a table of detectors for each exposure and pipeline
 ``summaries.jsonl``    newest summary of each exposure and pipeline
 ``outcome.json``       alerts and calibs
+``outputs.jsonl``      what has left the system: `replay.recording.outputs`
 ``pictures.jsonl``     a small picture of each exposure
 ``inputs.json``        the site's settings, calibs and learned values: `replay.recording.input_models`
 ``files/SHA256``       the files that ``inputs.json`` names, if they were kept
@@ -42,6 +43,7 @@ from replay.recording.models import (
     VERSION,
     Manifest,
     NightOutcome,
+    OutputTable,
     Picture,
     RecordedSummary,
     Recording,
@@ -62,6 +64,7 @@ RECORDING_FILES = {
     "results.jsonl",
     "summaries.jsonl",
     "outcome.json",
+    "outputs.jsonl",
     "pictures.jsonl",
     "inputs.json",
     FILES_FOLDER,
@@ -227,6 +230,7 @@ def read_recording(path: Path, *, archives: Iterable[Path] = ()) -> Recording:
             inputs=_parse_document(files, "inputs.json", NightInputs),
             outcome=_parse_document(files, "outcome.json", NightOutcome),
             pictures=list(_parse_lines(files, "pictures.jsonl", Picture.model_validate_json)),
+            outputs=list(_parse_lines(files, "outputs.jsonl", OutputTable.model_validate_json)),
             archives=tuple(archives),
         )
 
@@ -278,6 +282,8 @@ def _serialize(recording: Recording) -> Iterator[tuple[str, str]]:
         yield "results.jsonl", lines(recording.results)
     if recording.summaries:
         yield "summaries.jsonl", lines(recording.summaries)
+    if recording.outputs:
+        yield "outputs.jsonl", lines(recording.outputs)
     if recording.pictures:
         yield "pictures.jsonl", lines(recording.pictures)
     if recording.outcome is not None:

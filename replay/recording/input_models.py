@@ -10,7 +10,9 @@ from rapid.stores.results.models import CalibRecord
 FOLDER_PLACEHOLDER = "{replay}"
 """What stands for the replay's folder in the paths of recorded pipelines."""
 
-FileSetting = Literal["requirements", "thresholds", "alerts", "seeing_monitor", "templates", "metrics_path"]
+FileSetting = Literal[
+    "requirements", "thresholds", "alerts", "seeing_monitor", "templates", "metrics_path", "publish_channels"
+]
 """The settings that name a file or a folder on which results depend."""
 
 ValueSetting = Literal["max_fwhm_arcsec", "tolerances", "build_calibs", "wavefront_pairs"]

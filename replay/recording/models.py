@@ -17,7 +17,7 @@ from replay.simulated.headers import NightHeaders
 from replay.simulated.plan import PlannedExposure
 
 FORMAT: Literal["rapid-recording"] = "rapid-recording"
-VERSION = 3
+VERSION = 4
 MAX_WORKERS = 64
 """Maximum number of workers in a system that a replay starts, because they all run on one machine."""
 
@@ -171,7 +171,11 @@ class RecordedVerdict(FrozenModel):
     grade: str
     causes: tuple[str, ...] = Field(default=(), description="The significant ones, as `KIND.VARIANT`.")
     advice: str = Field(default="", description="The cause whose action is advised, `other`, or empty for no advice.")
-    text: str = Field(default="", description="What observers read. It is shown, but not compared.")
+    text: str = Field(default="", description="What observers read. Only its facts are compared.")
+    action: str = Field(default="", description="The advice in words. Only its facts are compared.")
+    components: tuple[str, ...] | None = Field(
+        default=None, description="The CCDs and amplifiers that its causes name; None before format 4."
+    )
 
     @classmethod
     def of(cls, verdict: Verdict) -> "RecordedVerdict":
@@ -180,9 +184,14 @@ class RecordedVerdict(FrozenModel):
         if verdict.advice:
             advising = (_name_cause(cause) for cause in verdict.causes if cause.advice == verdict.advice)
             advice = next(advising, "other")
-        shown = (cause for cause in verdict.causes if cause.is_significant or cause.text in verdict.reason)
+        shown = [cause for cause in verdict.causes if cause.is_significant or cause.text in verdict.reason]
         return cls(
-            grade=verdict.judgement.value, causes=tuple(map(_name_cause, shown)), advice=advice, text=verdict.text
+            grade=verdict.judgement.value,
+            causes=tuple(map(_name_cause, shown)),
+            advice=advice,
+            text=verdict.text,
+            action=verdict.advice,
+            components=tuple(sorted({name for cause in shown for name in cause.components})),
         )
 
     @property
@@ -216,6 +225,7 @@ class RecordedSummary(FrozenModel):
     first_verdict: str = Field(default="", description="The headline of the verdict at the time.")
     checks: dict[str, Scalar] = Field(default_factory=dict, description="The values that the verdict has graded.")
     not_repeatable: str = Field(default="", description="Why no replay can give these values; empty if one can.")
+    is_outdated: bool = Field(default=False, description="Whether a job failed after it, which makes no new summary.")
 
 
 class NightOutcome(FrozenModel):
@@ -223,6 +233,43 @@ class NightOutcome(FrozenModel):
 
     alerts: list[str] = Field(default_factory=list)
     calibs: dict[str, str] = Field(default_factory=dict, description="The state of each calib that the night built.")
+
+
+ALERTS = "alerts"
+SELECTION = "selection"
+"""The outputs that are no destinations of results: the alerts, and the CCDs that were selected for prompt processing."""
+
+
+class OutputTable(FrozenModel):
+    """Rows that have left the system."""
+
+    destination: str
+    name: str = Field(description="The table, topic or file there.")
+    exposure: int | None = Field(default=None, description="None if it is about the whole night.")
+    rows: tuple[str, ...] = Field(default=("",), description="The names of the rows whose values are kept.")
+    all_rows: str = Field(default="", description="The number and a checksum of all names, if only some rows are kept.")
+    columns: dict[str, Scalar | tuple[Scalar, ...]] = Field(
+        default_factory=dict, description="A value for each row, or one for all of them."
+    )
+
+    @model_validator(mode="after")
+    def _check_lengths(self) -> "OutputTable":
+        for name, values in self.columns.items():
+            if isinstance(values, tuple) and len(values) != len(self.rows):
+                raise ValueError(f"{name} has {len(values)} values for {len(self.rows)} rows")
+        return self
+
+    @property
+    def key(self) -> tuple[str, str, int | None]:
+        """What identifies it in a night."""
+        return self.destination, self.name, self.exposure
+
+    def read_rows(self) -> dict[str, dict[str, Scalar]]:
+        """Return the values by row and column."""
+        return {
+            row: {name: cells[index] if isinstance(cells, tuple) else cells for name, cells in self.columns.items()}
+            for index, row in enumerate(self.rows)
+        }
 
 
 class Picture(FrozenModel):
@@ -251,6 +298,8 @@ class Recording:
     pictures: list[Picture] = field(default_factory=list)
     archives: tuple[Path, ...] = ()
     """Folders in which to look for the files that it names by their checksums."""
+    outputs: list[OutputTable] = field(default_factory=list)
+    """What has left the system; empty before format 4."""
 
     @property
     def n_raws(self) -> int:

@@ -84,6 +84,11 @@ def condense_summaries(
             metrics={name: round_for_recording(value) for name, value in sorted(newest.metrics.items())},
             control=dict(newest.control),
             latency_s=latency_s,
+            is_outdated=any(
+                not status.state.is_without_result and status.state is not DetectorState.FINISHED
+                for detector, status in newest.detectors.items()
+                if (newest.run, newest.pipeline, detector) in failed
+            ),
         )
 
 

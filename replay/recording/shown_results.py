@@ -3,10 +3,11 @@
 import base64
 import contextlib
 import json
+import math
 import re
 import zlib
 from collections.abc import Collection, Iterator, Sequence
-from dataclasses import fields, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
 
@@ -17,8 +18,8 @@ from rapid.alerts.past import try_rules
 from rapid.alerts.rules import SystemValue
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.errors import NotFoundError
+from rapid.head.calibs.decide import SEQUENCE_TYPES
 from rapid.judging.verdicts import judge_stored_night
 from rapid.reports.thumbnails import thumbnail
 from rapid.stores.alerts.store import AlertStore
@@ -28,6 +29,7 @@ from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.alerts import read_alerts
 from rapid.system.settings import RoleSettings
 from replay.recording.models import (
+    ALERTS,
     APPLIED_CALIBS,
     NightOutcome,
     Picture,
@@ -38,6 +40,7 @@ from replay.recording.models import (
 )
 from replay.recording.night_calibs import read_built_calibs
 from replay.recording.outcome import read_prompt_summaries, round_for_recording
+from replay.recording.outputs.night import record_outputs, remove_timing
 
 PICTURE_SIDE_PX = 320
 
@@ -56,7 +59,7 @@ def add_shown_results(recording: Recording, results: ResultsStore, settings: Rol
 
     has_late_input = recording.inputs is not None and recording.inputs.has_late_input
     judged = []
-    alerting = []
+    published = []
     for recorded in recording.summaries:
         stored = results.latest_summary(camera.name, recorded.exposure, pipeline=recorded.pipeline, run=recorded.run)
         first = stored.verdict if stored else None
@@ -65,15 +68,17 @@ def add_shown_results(recording: Recording, results: ResultsStore, settings: Rol
             first = final  # A replay has that input from the start, so only hindsight can agree.
         judged.append(_add_verdicts(recorded, first, final))
         if stored is not None and stored.run == PROMPT:
-            alerting.append(stored.model_copy(update={"verdict": first}))
+            published.append(remove_timing(stored).model_copy(update={"verdict": first}))
 
     return replace(
         recording,
         summaries=judged,
         results=[_add_details(table, camera, results, products) for table in recording.results],
         outcome=NightOutcome(
-            alerts=sorted(_list_alerts(alerting, camera, settings)), calibs=_describe_calibs(results, camera, exposures)
+            alerts=sorted(_list_alerts(published, camera, settings)),
+            calibs=_describe_calibs(results, camera, exposures),
         ),
+        outputs=record_outputs(published, camera, results, settings),
         pictures=list(_make_pictures(summaries, products)),
     )
 
@@ -145,11 +150,9 @@ def _list_alerts(summaries: Sequence[ExposureSummary], camera: Camera, settings:
     The stored alerts depend on the speed of the night, and on the age of its data.
     """
     rules = read_alerts(settings).alerts
-    stamp_fields = {field.name for field in fields(ArrivalStamp)}
     nights: dict[int, list[ExposureSummary]] = {}
     for summary in summaries:
-        info = {name: value for name, value in summary.info.items() if name not in stamp_fields}
-        nights.setdefault(summary.day_obs, []).append(summary.model_copy(update={"info": info}))
+        nights.setdefault(summary.day_obs, []).append(summary)
 
     for day_obs, night in nights.items():
         with contextlib.closing(open_results("sqlite://")) as no_history:
@@ -169,10 +172,32 @@ def _list_alerts(summaries: Sequence[ExposureSummary], camera: Camera, settings:
 def lacks_live_alerts(recording: Recording, results: ResultsStore, settings: RoleSettings) -> bool:
     """Return whether a night's exposures call for alerts, but the running system has raised none for any of them."""
     rule_names = {rule.name for rule in read_alerts(settings).alerts if rule.formula is not None}
-    if recording.outcome is None or not any(alert.split()[0] in rule_names for alert in recording.outcome.alerts):
+    alerting = {
+        table.exposure
+        for table in recording.outputs
+        if table.destination == ALERTS
+        for row in table.read_rows().values()
+        if row.get("rule") in rule_names and row.get("exposure_id") == table.exposure
+    }
+    # The head rightly ignores a problem that is over when it learns of it, as it may on a busy machine.
+    if alerting <= _find_overtaken_exposures(recording, results):
         return False
     raised = AlertStore(results.engine).latest(recording.camera().name, since=datetime.fromtimestamp(0, UTC))
     return not any(alert.problem.rule in rule_names for alert in raised)
+
+
+def _find_overtaken_exposures(recording: Recording, results: ResultsStore) -> set[int]:
+    """Return the exposures of the sky whose last summary came after the first summary of a later one."""
+    overtaken = set()
+    first_later_s = math.inf
+    on_sky = {summary.exposure for summary in recording.summaries if summary.image_type not in SEQUENCE_TYPES}
+    for exposure in sorted(on_sky, reverse=True):
+        versions = results.summary_versions(recording.manifest.camera, exposure)
+        times_s = [one.gathered_at.timestamp() for one in versions if one.gathered_at and one.run == PROMPT]
+        if any(time_s > first_later_s for time_s in times_s):
+            overtaken.add(exposure)
+        first_later_s = min([first_later_s, *times_s])
+    return overtaken
 
 
 def _describe_calibs(results: ResultsStore, camera: Camera, exposures: Collection[int]) -> dict[str, str]:

@@ -2,7 +2,7 @@
 
 Each mutant is a copy of the source with one small change. Nights are replayed with it until one catches it: an invariant is
 violated, the night stalls, or the results differ from the recording. The unchanged source replays each of these nights first,
-because a night that fails without a mutant proves nothing.
+because a night that fails without a mutant proves nothing. For a story in this folder, that run gives the expected results.
 """
 
 import argparse
@@ -28,14 +28,20 @@ DOES_NOT_RUN = "does not run"
 REPLAY_PROGRAM = """
 import sys
 from pathlib import Path
-from replay.checking.expected_results import check_replay
+from replay.checking.expected_results import accept_replay, check_replay
+from replay.checking.golden_nights import read_story, record_story
 from replay.checking.findings import FindingKind
 from replay.recording.files import NIGHTS, read_recording
 from replay.playing.system import replay_night
 name, folder, stall_s = sys.argv[1], Path(sys.argv[2]), float(sys.argv[3])
-night = read_recording(NIGHTS / name)
+story, expected = Path(sys.argv[4]), NIGHTS / name
+night = record_story(read_story(story), folder.parent) if story.exists() else read_recording(expected)
 found = replay_night(night, folder, stall_s=stall_s)
-report = check_replay(NIGHTS / name, found)
+if story.exists():
+    expected = Path.cwd().parent / name
+    if not expected.exists():
+        accept_replay(expected, found)
+report = check_replay(expected, found)
 # A violated invariant is the most informative finding, and a stalled night the least.
 first = sorted(report.findings, key=lambda one: (one.where == "played", one.kind is not FindingKind.INVARIANT))
 for finding in first[:1]:
@@ -102,13 +108,19 @@ def copy_and_mutate(tree: Path, mutant: Mutant | None) -> None:
             change.apply(tree)
 
 
+def locate_story(night: str) -> Path:
+    """Return the place of a story that has no recording."""
+    return MUTANTS_FILE.with_name(f"{night}.yaml")
+
+
 def replay_with(tree: Path, night: str, stall_s: float) -> Outcome:
     """Replay a night with the source in ``tree``."""
     start = time.monotonic()
+    story = locate_story(night)
     with tempfile.TemporaryDirectory(prefix="rapid-mutant-") as folder:
         try:
             result = subprocess.run(
-                [sys.executable, "-c", REPLAY_PROGRAM, night, str(Path(folder) / "system"), str(stall_s)],
+                [sys.executable, "-c", REPLAY_PROGRAM, night, str(Path(folder) / "system"), str(stall_s), story],
                 cwd=tree,
                 capture_output=True,
                 text=True,
@@ -146,9 +158,9 @@ def main() -> int:
     rows, survived = [], []
     with tempfile.TemporaryDirectory(prefix="rapid-mutants-") as scratch:
         trees = Path(scratch)
-        if not arguments.no_control:
-            copy_and_mutate(trees / "control", None)
-            for night in sorted({night for mutant in mutants for night in mutant.nights}):
+        copy_and_mutate(trees / "control", None)
+        for night in sorted({night for mutant in mutants for night in mutant.nights}):
+            if locate_story(night).exists() or not arguments.no_control:
                 outcome = replay_with_retry(trees / "control", night, 180.0)
                 print(f"{'control':44} {night:16} {outcome.why or 'passed'} ({outcome.seconds:.0f} s)", flush=True)
                 if outcome.is_caught:

@@ -85,3 +85,101 @@
   replace: 'return 1.1 if self.unit == "electron" else'
   why: The measured fluxes and sky levels must match the simulated ones.
   nights: [clean]
+
+# What observers, scripts and other systems are told. The night troubled.yaml is in this folder.
+- name: an ellipticity changes sign
+  file: payloads/quality/payload.py
+  find: '"psf_e2": stars.e2,'
+  replace: '"psf_e2": -stars.e2,'
+  why: The direction of elongated stars is wrong.
+  nights: [troubled]
+- name: the variance of the bias is omitted
+  file: payloads/isr/corrections.py
+  find: "bias, layout) * bias_scale**2"
+  replace: "bias, layout) * 0.0"
+  why: The noise of every image is underestimated.
+  nights: [troubled]
+- name: the hexapod is sent the wrong way
+  file: payloads/verdict/rules/focus.py
+  find: "move=-offset_um"
+  replace: "move=offset_um"
+  why: An observer who obeys doubles the defocus.
+  nights: [troubled]
+- name: the advice names another CCD
+  file: payloads/verdict/rules/camera.py
+  find: "[evidence], values, loss=fraction"
+  replace: "[evidence], values | {'names': [name.replace('S11', 'S12') for name in names]}, loss=fraction"
+  why: Camera support examines a healthy CCD.
+  nights: [troubled]
+- name: the head drops the defocus alert
+  file: rapid/head/alerts/watch.py
+  find: "conditions = self._monitor.decide(now)"
+  replace: "conditions = [one for one in self._monitor.decide(now) if one.subject != 'image_quality']"
+  why: Nobody is told, although other alerts work.
+  nights: [troubled]
+- name: the head lowers a severity
+  file: rapid/head/alerts/watch.py
+  find: "conditions = self._monitor.decide(now)"
+  replace: "conditions = [one.model_copy(update={'severity': type(one.severity).WARNING}) for one in self._monitor.decide(now)]"
+  why: A serious alert pages nobody.
+  nights: [troubled]
+- name: an alert is never resolved
+  file: rapid/stores/alerts/store.py
+  find: '{"over_at": now, "resolution": resolution}'
+  replace: "{}"
+  why: Its advice stays on the display after it was carried out.
+  nights: [troubled]
+- name: a false alert on a Good exposure
+  file: rapid/head/alerts/watch.py
+  find: "self._monitor.add_exposure(exposure,"
+  replace: "self._monitor.add_exposure(replace(exposure, values=exposure.values | {'verdict': 'bad'}) if summary.seq_num == 5 else exposure,"
+  why: Observers are called without a reason.
+  nights: [troubled]
+- name: the checkerboard selects the opposite CCDs
+  file: rapid/definitions/patterns/shapes.py
+  find: "(layout.cell(i).row + layout.cell(i).column) % 2 == 1"
+  replace: "(layout.cell(i).row + layout.cell(i).column) % 2 == 0"
+  why: The CCDs that an operator has selected come last.
+  nights: [troubled]
+- name: RubinTV calls everything Good
+  file: rapid/publish/rubintv/decide.py
+  find: "fold_out(verdict.word,"
+  replace: "fold_out('Good',"
+  why: The control room does not see Bad exposures.
+  nights: [troubled]
+- name: RubinTV loses a column
+  file: rapid/publish/data/rubintv.yaml
+  find: "- {name: Airmass,"
+  replace: "# {name: Airmass,"
+  why: Observers rely on it.
+  nights: [troubled]
+- name: RubinTV loses its colours
+  file: rapid/publish/rubintv/decide.py
+  find: 'merged[f"_{name}"] = colour_class'
+  replace: pass
+  why: A bad value no longer stands out.
+  nights: [troubled]
+- name: ConsDB gets twice the PSF sigma
+  file: rapid/publish/consdb.py
+  find: "measured = {name: value for"
+  replace: "measured = {name: 2 * value if name == 'psf_sigma' else value for"
+  why: Everybody who reads the database gets the wrong image quality.
+  nights: [troubled]
+- name: ConsDB gets the rows under the next detector
+  file: rapid/publish/consdb.py
+  find: 'f"/{detector}" if detector'
+  replace: 'f"/{int(detector) + 1}" if detector'
+  why: Each CCD has the values of its neighbour.
+  nights: [troubled]
+- name: Sasquatch gets a metric in another unit
+  file: rapid/publish/metric_stores/sasquatch.py
+  find: "{avro_type: float(value) if"
+  replace: "{avro_type: float(value) * (1000 if name == 'psf_fwhm_arcsec' else 1) if"
+  why: The time series jumps by a factor of a thousand.
+  nights: [troubled]
+- name: a script is told that a good calib has failed
+  file: rapid/board/requests/verify.py
+  find: "passed=outcome.is_success"
+  replace: "passed=not outcome.is_success"
+  why: The script takes the calibrations again, or goes on with bad ones.
+  nights: [troubled]

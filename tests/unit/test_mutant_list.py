@@ -2,8 +2,8 @@
 
 import pytest
 
-from replay.checking.golden_nights import story_names
-from tests.mutants.__main__ import ROOT, copy_and_mutate, read_mutants
+from replay.checking.golden_nights import read_story, story_names
+from tests.mutants.__main__ import ROOT, copy_and_mutate, locate_story, read_mutants
 
 
 def test_every_mutant_matches_the_source_once_and_names_a_night():
@@ -12,7 +12,7 @@ def test_every_mutant_matches_the_source_once_and_names_a_night():
     assert len({mutant.name for mutant in mutants}) == len(mutants)
     for mutant in mutants:
         assert mutant.nights
-        assert set(mutant.nights) <= set(story_names())
+        assert all(night in story_names() or read_story(locate_story(night)) for night in mutant.nights)
 
 
 @pytest.mark.slow("copies the source")

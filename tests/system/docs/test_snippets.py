@@ -25,7 +25,7 @@ from rapid.errors import RapidError
 from rapid.ingest.files import load_rules
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.system.settings import RoleSettings
-from replay.checking.compare import load_tolerances
+from replay.checking.tolerances import load_tolerances
 from replay.playing.fault_files import load_faults
 from replay.simulated.plan import load_plan
 from tests.system.docs.pages import PAGES, Block, read_blocks

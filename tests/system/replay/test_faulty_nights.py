@@ -21,6 +21,7 @@ NO_SHEDDING = ControlEvent(at_s=0.0, change={"shedding": {"enabled": False}}, by
 SKEW_S = 900.0
 LEAK_MB = 300
 SETTINGS = {
+    "draw_plots": True,
     "lease_ms": 3000,
     "grace_ms": 200,
     "gather_timeout_s": 60.0,

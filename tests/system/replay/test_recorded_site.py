@@ -91,6 +91,7 @@ def test_unchanged_code_gives_the_recorded_results(recordings, tmp_path, monkeyp
     assert [calib.kind for calib in night.inputs.calibs] == ["bias"]
     assert [name.split()[0] for name in night.outcome.calibs] == ["flat"]
     assert {"bright_sky", "bad_exposure"} <= {alert.split()[0] for alert in night.outcome.alerts}
+    assert {"alerts", "rubintv", "consdb"} <= {one.destination for one in read_recording(recordings / "night").outputs}
     assert [event.answer["is_complete"] for event in night.events if event.kind == "request"] == [True]
 
 

@@ -10,7 +10,8 @@ import pytest
 
 from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.store import open_results
-from replay.checking.compare import Tolerances, compare_recordings
+from replay.checking.compare import compare_recordings
+from replay.checking.tolerances import Tolerances
 from replay.playing.system import SystemOptions, replay_night
 from replay.recording.events import ControlEvent, ExclusionEvent, RawsEvent, RequestEvent, SidecarEvent
 from replay.recording.files import read_recording

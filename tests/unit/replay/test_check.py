@@ -8,9 +8,10 @@ import pytest
 from typer.testing import CliRunner
 
 from rapid.errors import ConfigurationError
-from replay.checking.compare import Tolerance, Tolerances, compare_recordings, load_tolerances
+from replay.checking.compare import compare_recordings
 from replay.checking.findings import FindingKind
 from replay.checking.report import render_html, render_text
+from replay.checking.tolerances import Tolerance, Tolerances, load_tolerances
 from replay.cli import replay_app
 from replay.playing.machine_speed import measure_benchmark_s
 from replay.recording.events import RequestEvent
@@ -378,6 +379,18 @@ def with_outcome(night, *, first="bad", alerts=("cloud",), calib="certified", an
 def test_a_change_of_anything_that_users_see_is_one_finding(night, change, words):
     (finding,) = compare_recordings(with_outcome(night), with_outcome(night, **change)).findings
     assert words in f"{finding.where}: {finding.message}"
+
+
+def test_a_failure_begins_with_the_verdicts_and_fits_on_one_screen(night):
+    then, now = (with_outcome(night, text=text, action=text, components=()) for text in ("By −118 µm.", "By +118 µm."))
+    assert compare_recordings(with_outcome(night, text="By −118 µm."), now).is_good, "an earlier format has no facts"
+    for number in range(100):
+        change_metric(then, f"metric_{number}", (1.0, 1.0))
+        change_metric(now, f"metric_{number}", (2.0, 2.0))
+
+    lines = render_text(compare_recordings(then, now)).splitlines()
+    assert [line.strip() for line in lines[:2]] == [f"{FIRST_EXPOSURE} was: By −118 µm.", "now: By +118 µm."]
+    assert len(lines) <= 35
 
 
 def test_a_reworded_verdict_is_no_finding(night):

@@ -138,7 +138,7 @@ def test_a_recording_of_a_later_version_is_refused(recording, tmp_path):
     write_recording(recording, tmp_path / "night")
     path = tmp_path / "night" / "recording.json"
     path.write_text(json.dumps(json.loads(path.read_text()) | {"version": 99}))
-    with pytest.raises(ConfigurationError, match=r"is 99; this release reads up to 3"):
+    with pytest.raises(ConfigurationError, match=r"is 99; this release reads up to 4"):
         read_recording(tmp_path / "night")
 
 
