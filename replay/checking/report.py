@@ -89,8 +89,12 @@ def _group_findings(findings: Iterable[Finding]) -> list[list[Finding]]:
     for finding in _sort_findings(findings):
         topics = sections.setdefault((finding.kind, finding.source), {})
         topics.setdefault(finding.topic, []).append(finding)
+    return _take_turns(sorted(topics.values(), key=_rank_topic) for topics in sections.values())
+
+
+def _rank_topic(findings: list[Finding]) -> tuple[int, int]:
     # The shortest message is usually about the value that has changed, and the longer ones quote it.
-    return _take_turns(sorted(topics.values(), key=lambda group: len(group[0].message)) for topics in sections.values())
+    return -len(findings), len(findings[0].message)
 
 
 def _take_turns(lists: Iterable[list[T]]) -> list[T]:

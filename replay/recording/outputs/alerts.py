@@ -131,8 +131,8 @@ class _OrderedNight:
             row = alert.problem.model_dump(mode="json", exclude={"key", "readings", "last_met_at"})
             row["exposures"] = ",".join(map(str, alert.problem.exposures))
             row["components"] = ",".join(alert.problem.components)
-            row["state"] = "firing" if alert.is_open else str(alert.resolution)
-            rows[alert.problem.key] = row
+            state = "firing" if alert.is_open else alert.resolution
+            rows[f"{alert.problem.key} ({state})"] = row
         self._changed_ids.clear()
         return rows
 

@@ -52,7 +52,7 @@ def record_destinations(
         captures[name] = partial(_capture_body, partial(_make_plugin, name))
 
     for summary in summaries:
-        timeless = {"timings": {}, "resources": {}, "finished_at": summary.gathered_at}
+        timeless: dict[str, Any] = {"timings": {}, "resources": {}, "finished_at": summary.gathered_at}
         detectors = [result.model_copy(update=timeless) for result in results.results_of(summary)]
         for destination, capture in captures.items():
             try:

@@ -48,7 +48,7 @@ def _repeat_choice(summary: ExposureSummary, camera: Camera, state: ControlState
     choice = make_choice(
         ControlDocument(state=state),
         camera,
-        ExposureInfo.model_construct(image_type=ImageType(summary.image_type)),
+        ExposureInfo.model_construct(**summary.info | {"image_type": ImageType(summary.image_type)}),
         phase=phase,
         guaranteed=control.get("guaranteed", False),
         shedding=SheddingDecision(level=levels.get(control.get("shed_to", ""), 0)),
