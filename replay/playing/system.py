@@ -561,14 +561,16 @@ def camera_file(recording: Recording, folder: Path) -> str:
     name = recording.manifest.camera
     if not recording.manifest.camera_yaml:
         return name
-    # A second file would be based on the first one, if the camera is derived from the packaged one of its name.
-    for known_folder in filter(None, os.environ.get("RAPID_CAMERA_PATH", "").split(os.pathsep)):
-        known = Path(known_folder) / f"{name}.yaml"
-        if known.is_file() and known.read_bytes() == recording.manifest.camera_yaml.encode():
-            return str(known)
-
     path = folder / f"{name}.yaml"
     path.write_text(recording.manifest.camera_yaml, encoding="utf-8")
+
+    # A camera that is derived from the packaged one of its name must not be registered, and so derived, twice.
+    for known_folder in filter(None, os.environ.get("RAPID_CAMERA_PATH", "").split(os.pathsep)):
+        known = Path(known_folder) / f"{name}.yaml"
+        if known.is_file() and known.read_bytes() == path.read_bytes():
+            path = known
+            break
+
     try:
         defined_name = load_camera(str(path)).name
     except ConfigurationError as error:
