@@ -5,8 +5,6 @@ import asyncio
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.ingest import store
 
-__all__ = ["wait_for_ingested"]
-
 
 async def wait_for_ingested(
     job_queue: AsyncJobQueue, exposure_id: int, detectors: frozenset[int] | None = None, *, timeout_s: float

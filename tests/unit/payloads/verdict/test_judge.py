@@ -280,4 +280,4 @@ def test_amps_whose_bias_jumps_are_named(results):
         row.amps = {f"C{amp:02}": steady | jumping for amp in range(16)}
     verdict = judge(summary, load_camera("LSSTCam"), rows)
     assert verdict.judgement is Judgement.USABLE
-    assert verdict.reason.startswith("Unstable bias in 48 amplifiers: R01_S00 C00–C15, R01_S01 C00–C15")
+    assert verdict.reason.startswith("Unstable bias in 48 amplifiers: R01_S00 C00–C15, R01_S22 C00–C15")
