@@ -52,11 +52,12 @@ class UnmeasuredCode(StrEnum):
     PIXEL_SCALE = "pixel_scale"
     """The camera has none, so that all sizes are in pixels."""
 
+    SPECTRUM = "spectrum"
+    """The image is dispersed, but its pipeline measures stars."""
+
     EXPERIMENT = "experiment"
     """The exposure is a test, and needs no grade."""
 
-
-SPECTRUM_REASON = "this is a spectrum or an arc, not a star field"
 
 UNCHECKED: dict[str, str] = {UnmeasuredCode.TRANSPARENCY: "clouds", UnmeasuredCode.FOCUS: "focus"}
 """The unmeasured quantities that add a note such as "cloud not checked" to a good grade, with the name of each check."""
@@ -76,6 +77,17 @@ def describe_unchecked(*names: str) -> str:
 def describe_since(since: datetime) -> str:
     """Return the sentence that ends the reason of a lasting cause, with a space before it."""
     return f" Since {since:%H:%M} UTC."
+
+
+def recall_advice(description: str, advice: str) -> str:
+    """Return a description with advice that must no longer be followed.
+
+    Examples
+    --------
+    >>> recall_advice("Bad.", "Run a focus sweep.")
+    'Bad. The advice at the time was “Run a focus sweep.”'
+    """
+    return f"{description} The advice at the time was “{advice}”" if advice else description
 
 
 class Check(FrozenModel):
@@ -227,6 +239,18 @@ class Verdict(FrozenModel):
     def describe_further(self, cause: Cause) -> str:
         """Return the line for one of `further_causes`, with its action unless the verdict already gives that."""
         return f"Also: {capitalise(cause.text)}. {'' if cause.advice == self.advice else cause.advice}".strip()
+
+    @property
+    def all_advice(self) -> str:
+        """The actions for all reported causes, each of them once."""
+        actions = dict.fromkeys([self.advice, *(cause.advice for cause in self.further_causes)])
+        return " ".join(filter(None, actions))
+
+    @property
+    def description(self) -> str:
+        """The verdict in one line without any action, which stays true after the next exposure."""
+        further = (f"Also: {capitalise(cause.text)}." for cause in self.further_causes)
+        return " ".join(filter(None, (f"{self.word}.", capitalise(self.reason), *further)))
 
     @property
     def text(self) -> str:

@@ -11,7 +11,6 @@ from pathlib import Path
 
 import structlog
 
-from rapid.base.http.http_client import open_url
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.errors import ConfigurationError
 from rapid.gather.seeing_table import parse_seeing_values
@@ -77,6 +76,8 @@ class SeeingMonitor:
 
     def read(self) -> None:
         """Read the newest values. If the monitor cannot be read, keep the previous ones."""
+        if not self._location:
+            return
         try:
             self._samples, self._last_error_type = sorted(parse_seeing_values(self._read_text())), None
         except (OSError, ValueError) as error:
@@ -102,6 +103,8 @@ class SeeingMonitor:
 
     def _read_text(self) -> str:
         if self._is_url:
+            from rapid.base.http.http_client import open_url  # It would delay every start of `rapid judge`.
+
             headers = {"Accept": "text/csv, text/plain, */*;q=0.1"}
             response = open_url(self._location, headers, timeout_s=HTTP_TIMEOUT_S, max_bytes=MAX_BYTES)
             if not response.is_ok:

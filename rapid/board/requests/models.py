@@ -19,9 +19,11 @@ from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.completion import OnMissing
 from rapid.board.requests.message import RequestModel, added_field
 from rapid.board.requests.selection import FIELDS_OF_KINDS, Selection
+from rapid.board.requests.spellings import read_work
 from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.models import NAME as PIPELINE_NAME
+from rapid.definitions.pipeline.models import is_calib_build_pipeline, name_built_calib
 from rapid.documents import from_attributes
 
 MAX_DEADLINE_S = 7 * 86400.0
@@ -52,7 +54,7 @@ class Combine(StrEnum):
     @property
     def builds(self) -> str | None:
         """Kind of the new calib; None for other results."""
-        return self.value.removeprefix("build_") if self.value.startswith("build_") else None
+        return name_built_calib(self.value) if is_calib_build_pipeline(self.value) else None
 
     @property
     def input_types(self) -> frozenset[ImageType]:
@@ -143,6 +145,11 @@ class RequestSpec(RequestModel):
         pattern=CLIENT_KEY_PATTERN,
         description="A second request with the same key returns the first one.",
     )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _read_spellings(cls, document: Any) -> Any:
+        return read_work(document)
 
     @model_validator(mode="after")
     def _check_consistency(self) -> "RequestSpec":

@@ -69,7 +69,11 @@ def calibration_routes(archive: NightArchive) -> APIRouter:
             lambda: results.calibs(camera, state=CalibState.REJECTED, near_night=day_obs)
         )
         exposure_ids = {summary.exposure for summary in summaries}
-        unconfirmed = (one for one in rejected if one.standing.awaits_sky and one.build_exposure in exposure_ids)
+        unconfirmed = [one for one in rejected if one.standing.awaits_sky and one.build_exposure in exposure_ids]
+        for item in verified_items:
+            if item.is_master:
+                of_kind = (calib for calib in unconfirmed if calib.kind == item.kind)
+                item.unconfirmed = [calib.detector for calib in of_kind if calib.build_exposure == item.exposure_id]
         return CalibrationNight(
             readiness=describe_readiness(summaries, unconfirmed_kinds=(calib.kind for calib in unconfirmed)),
             day_obs=day_obs,
