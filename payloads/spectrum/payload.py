@@ -142,6 +142,10 @@ class SpectrumQuickLook:
         metrics, table = frame.metrics, frame.tables["spectrum"]
 
         metrics["psf_fwhm_arcsec"] = metrics.get("psf_fwhm_arcsec") or order.star_fwhm_px * pixel_arcsec
+        rows = np.append(trace.rows, [] if zero_order_px is None else zero_order_px)
+        centres_px = trace.centre_px[0] + trace.tilt * rows
+        metrics["spectrum_margin_px"] = float(min(centres_px.min(), image.shape[1] - 1 - centres_px.max()))
+        metrics["spectrum_length_px"] = len(trace.rows)
         metrics["spectrum_kurtosis"] = order.kurtosis
         metrics["spectrum_peak_e"] = frame.gain * float(np.quantile(order.cutout[trace.rows].max(axis=1), 0.98))
         widths_arcsec = order.widths_px * pixel_arcsec / TRACE_TO_STAR_WIDTH

@@ -190,7 +190,7 @@ def _explain_missing_psf(signals: Signals) -> str:
     if (features := signals.features).is_spectrum:
         return "this is a spectrum or an arc, not a star field"
     if features.spectrum is not None:
-        return "the spectrum is missing, too faint or saturated"
+        return "the spectrum is missing, cut off, too faint or saturated"
     if (sources := features.sources) is None:
         if not features.electronics.has_details:
             return "there are no measurements of stars"

@@ -477,6 +477,8 @@ metrics:
     rubintv: {auxtel: {name: Spectrum rate}}
   spectrum_peak_e: {title: Peak of the spectrum, decimals: 0, rubintv: {auxtel: {name: Spectrum peak}}, description: "Highest pixels of the first order, above the sky."}
   spectrum_saturated_fraction: {title: Saturated part of the spectrum, decimals: 2, description: "Fraction of the first order's rows that have a saturated pixel."}
+  spectrum_length_px: {title: Length of the first order, decimals: 0, description: "Length of its bright part on the CCD."}
+  spectrum_margin_px: {title: Margin of the trace, decimals: 0, description: "Distance of the zeroth and the first order from the nearer side of the CCD."}
   spectrum_kurtosis: {title: Kurtosis of the trace, decimals: 2, description: "2 for a Gaussian profile across the dispersion, and less for a flat top."}
   spectrum_star_ellipticity: {title: Ellipticity of the zeroth order, tile: {id: ellipticity}, description: "From its pixels above a tenth of the peak."}
   spectrum_flux_max_*: {title: Largest flux of the spectrum, decimals: 0, description: "Maximum flux of a row of the first order."}

@@ -169,6 +169,8 @@ class Spectrum(StoredRecord):
     along_px: float | None = Field(default=None, description="Position of the zeroth order along the dispersion.")
     rate_e_s: Estimate | None = Field(default=None, description="Rate per row in the brightest part.")
     saturated_fraction: float = 0.0
+    length_px: float = 0.0
+    is_cut_off: bool = Field(default=False, description="Whether much of it is beyond an edge of the CCD.")
 
     @property
     def is_found(self) -> bool:

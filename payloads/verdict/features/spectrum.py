@@ -12,6 +12,7 @@ from payloads.verdict.features.photometry import tie_to_reference
 from payloads.verdict.features.psf import MIN_KURTOSIS_PX, STAR_SCATTER, find_smeared_detectors, measure_budget
 from payloads.verdict.features.units import find_factors
 from payloads.verdict.requirements import Requirements
+from payloads.verdict.sky_model import predict_extinction_mag
 from rapid.definitions.camera.models import Camera
 
 RATE = "spectrum_rate_e_per_s"
@@ -19,10 +20,12 @@ MIN_RELATIVE_ERROR = 0.02
 """Error of a bright trace's rate, width and kurtosis, which change along it."""
 MAX_RELATIVE_ERROR = 0.07
 """Error of the rate beyond which a target's first spectrum counts as missing. A row then has a S/N of about 2."""
-MAX_ACQUISITION_ERROR_ARCSEC = 15.0
+MAX_ACQUISITION_ERROR_ARCSEC = 30.0
 """Assumed distance by which the spectra of one target differ, after it is acquired again."""
-MIN_OTHER_STAR_MAG = 1.0
+MIN_OTHER_STAR_MAG = 0.25
 """Dimming from which a displaced spectrum is that of another star. Cloud leaves the brightest one where it was."""
+MIN_LENGTH_RATIO = 0.7
+"""Length, relative to the target's earlier spectrum, below which a displaced one has left the CCD."""
 
 
 def extract_spectrum_features(
@@ -47,10 +50,10 @@ def extract_spectrum_features(
         "spectrum": spectrum,
         "sources": sources,
         "psf": None,
-        "no_photometry_reason": "the spectrum has no rate",
+        "no_photometry_reason": "the rate of the spectrum could not be measured",
     }
     features = features.model_copy(update=changes)
-    if not spectrum.is_found or spectrum.is_saturated:
+    if not spectrum.is_found or spectrum.is_saturated or spectrum.is_cut_off:
         return features
 
     psf = _read_psf(row.metrics, spectrum, features.setup)
@@ -69,6 +72,8 @@ def _read_spectrum(metrics: Mapping[str, Any]) -> Spectrum:
         along_px=as_finite_float(metrics.get("spectrum_zero_order_px")),
         rate_e_s=Estimate(value=rate, error=error) if rate > 0 else None,
         saturated_fraction=as_finite_float(metrics.get("spectrum_saturated_fraction")) or 0.0,
+        length_px=metrics.get("spectrum_length_px") or 0.0,
+        is_cut_off=metrics.get("spectrum_margin_px", math.inf) < (metrics.get("spectrum_fwhm_px") or 0.0),
     )
 
 
@@ -112,18 +117,29 @@ def _compare_with_target(
             "no_photometry_reason": "there is no earlier spectrum of this target with this filter and grating",
         }
 
-    brightest_rate, _, reference = max(candidates, key=lambda candidate: candidate[0])
+    brightest_rate, brightest, reference = max(candidates, key=lambda candidate: candidate[0])
     dimming = Estimate(value=2.5 * math.log10(brightest_rate / rate.value), error=1.086 * rate.error / rate.value)
     offset_arcsec = setup.pixel_arcsec * min(spectrum.measure_distance_px(earlier) for _, earlier, _ in candidates)
-    if dimming.value > MIN_OTHER_STAR_MAG and offset_arcsec > MAX_ACQUISITION_ERROR_ARCSEC:
+    is_displaced = offset_arcsec > MAX_ACQUISITION_ERROR_ARCSEC
+    if is_displaced and dimming.value > MIN_OTHER_STAR_MAG + _predict_dimming_mag(setup, reference):
         return {
             "sources": Sources(n_sources=1, n_stars=1, is_recognised=False, pointing_offset_arcsec=offset_arcsec),
             "no_photometry_reason": "the spectrum is not that of the target",
         }
+    if is_displaced and spectrum.length_px < MIN_LENGTH_RATIO * brightest.length_px:
+        return {"spectrum": spectrum.model_copy(update={"is_cut_off": True})}
     return {
         "photometry": tie_to_reference(dimming, reference, setup, features.psf),
         "no_photometry_reason": "it is the clearest spectrum of this target so far",
     }
+
+
+def _predict_dimming_mag(setup: ExposureSetup, reference: ReferenceExposure) -> float:
+    """Return the dimming that the change of airmass explains."""
+    earlier = reference.features.setup
+    if not (setup.airmass and earlier.airmass):
+        return 0.0
+    return predict_extinction_mag(setup.wavelength_nm) * (setup.airmass - earlier.airmass)
 
 
 def _is_same_target(setup: ExposureSetup, reference: ReferenceExposure) -> bool:

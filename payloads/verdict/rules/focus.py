@@ -79,7 +79,11 @@ def _describe_size(signals: Signals, variant: str) -> Finding | None:
 def _find_flat_tops(signals: Signals) -> Finding | None:
     """Find round stars that are flatter than seeing can make them, unless their FWHM is usual or a limit decides on it."""
     kurtosis, blur = signals.features.psf.kurtosis if signals.features.psf else None, signals.blur
-    if kurtosis is None or not has_flat_tops(signals.features) or blur.has_limit or blur.has_usual_size:
+    if kurtosis is None or not has_flat_tops(signals.features):
+        return None
+
+    is_wide_trace = signals.features.spectrum is not None and blur.fwhm > blur.limit  # A trace never shows rings.
+    if (blur.has_limit or blur.has_usual_size) and not is_wide_trace:
         return None
     evidence = make_evidence("Kurtosis of the PSF", kurtosis.value, kurtosis.error)
     return describe_blur("flat", 1.0 - signals.factors[Factor.BLUR] or None, evidence, fwhm=blur.fwhm)

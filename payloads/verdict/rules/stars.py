@@ -93,6 +93,8 @@ def find_pointing_error(signals: Signals) -> Finding | None:
     """Find stars that are not the known ones, or that are offset by a large fraction of the field."""
     if (sources := signals.features.sources) is None:
         return None
+    if signals.features.spectrum and signals.features.spectrum.is_cut_off:
+        return Finding("cut_off", [Evidence(what="First order", value="cut off")])
     if sources.is_recognised is False and signals.features.spectrum:
         distance = sources.pointing_offset_arcsec or 0.0
         return Finding(

@@ -23,9 +23,9 @@ CAMERA = load_camera("LATISS")
 FULL_WELL_E = 132_000
 
 
-def measure(seq_num, *, flux_e=2e7, fwhm_px=11.0, donut_px=0.0, x=300.0, hot_column_e=0.0):
+def measure(seq_num, *, flux_e=2e7, fwhm_px=11.0, donut_px=0.0, x=300.0, y=150.0, hot_column_e=0.0):
     image = np.random.default_rng(seq_num).normal(10, 8, (2000, 900)).astype(np.float32)
-    add_spectra(image, np.array([x]), np.array([150.0]), np.array([flux_e]), make_psf(fwhm_px, donut_px))
+    add_spectra(image, np.array([x]), np.array([y]), np.array([flux_e]), make_psf(fwhm_px, donut_px))
     image[:, 700:703] += hot_column_e
     for column in np.flatnonzero(image.max(axis=0) > FULL_WELL_E):
         spill_column(image[:, column], FULL_WELL_E)
@@ -81,8 +81,10 @@ def judge_next(target="HD 1", **changes):
     [
         ({"flux_e": 1e7}, "clouds.thick"),
         ({"fwhm_px": 26.0}, "blur.field"),
-        ({"donut_px": 25.0}, "focus.flatter"),
-        ({"flux_e": 1e6, "x": 600.0}, "wrong_field.spectrum"),
+        ({"donut_px": 25.0}, "focus.flat"),
+        ({"flux_e": 1e7, "x": 650.0}, "wrong_field.spectrum"),
+        ({"x": 2.0}, "wrong_field.cut_off"),
+        ({"y": 1100.0}, "wrong_field.cut_off"),
         ({"flux_e": 0.0, "hot_column_e": 5000.0}, "no_stars.spectrum"),
         ({"flux_e": 1.5e5, "target": "HD 2"}, "no_stars.faint_spectrum"),
         ({"flux_e": 6e9, "target": "HD 2"}, "overexposed.spectrum"),
@@ -97,7 +99,7 @@ def test_a_spoiled_spectrum_is_bad_for_one_reason(changes, cause):
 
 @pytest.mark.parametrize(
     "changes",
-    [{"x": 600.0}, {"fwhm_px": 8.0}, {"hot_column_e": 5000.0}, {"target": "hd1"}],
+    [{"x": 650.0}, {"fwhm_px": 8.0}, {"hot_column_e": 5000.0}, {"target": "hd1"}],
     ids=["moved", "sharper", "hot columns", "name spelled otherwise"],
 )
 def test_a_harmless_change_leaves_it_good(changes):
