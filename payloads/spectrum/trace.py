@@ -166,7 +166,7 @@ def _fit_trace(profiles: Array, centres: Array, fluxes: Array, *, height: int, w
     columns = np.arange(profiles.shape[1])
     profile = np.sum([np.interp(centres[block] + offsets, columns, profiles[block]) for block in blocks], axis=0)
     return Trace(
-        centre_px=np.polyval(line, np.arange(height, dtype=np.float64)),
+        centre_px=np.polyval(line, np.arange(height)).astype(np.float64),
         tilt=float(line[0]),
         fwhm_px=float(np.ptp(offsets[profile >= 0.5 * profile.max()])) + step_px,
         snr=snr,
