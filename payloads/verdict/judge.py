@@ -22,9 +22,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import may_be_on_sky
 from rapid.definitions.exposure.purpose import find_purpose
-from rapid.definitions.pipeline.kinds import PipelineKind
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
-from rapid.definitions.pipeline.store import find_pipeline_kind
+from rapid.definitions.pipeline_kinds import PipelineKind
 
 NO_PIXEL_SCALE = NotMeasured(
     code=UnmeasuredCode.PIXEL_SCALE.value,
@@ -45,7 +43,7 @@ def _is_verified(summary: SummaryLike) -> bool:
 
 
 def _judge_calibration(summary: SummaryLike) -> Verdict:
-    is_master = is_calib_build_pipeline(getattr(summary, "pipeline", ""))
+    is_master = getattr(summary, "is_of_master", False)
     purpose = Purpose.CALIBRATION if is_master else find_purpose(summary.image_type, summary.info)
     if _is_verified(summary):
         return judge_verification(summary.metrics, image_type=summary.image_type, purpose=purpose)
@@ -88,7 +86,7 @@ def choose_judge(summary: SummaryLike, camera: Camera) -> Judge:
     # A stored verification counts even if its pipeline has been redefined since.
     if _is_verified(summary) or not may_be_on_sky(summary.image_type, summary.info):
         return JUDGES[PipelineKind.CALIBRATION]
-    return JUDGES[find_pipeline_kind(getattr(summary, "pipeline", ""))]
+    return JUDGES[getattr(summary, "pipeline_kind", PipelineKind.STARS)]
 
 
 def is_judged_by_features(summary: SummaryLike, camera: Camera) -> bool:

@@ -19,7 +19,7 @@ from pydantic import Discriminator, Field, Tag, model_validator
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.site_fields import CameraName, ImageTypeName
-from rapid.definitions.pipeline.kinds import KIND_BY_PAYLOAD, PipelineKind
+from rapid.definitions.pipeline_kinds import KIND_BY_PAYLOAD, PipelineKind
 from rapid.documents import FrozenModel
 
 __all__ = ["Pipeline", "Rule", "Step"]

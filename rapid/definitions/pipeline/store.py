@@ -20,7 +20,6 @@ from rapid.base.text.validation_errors import read_model
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.definitions.pipeline.kinds import PipelineKind
 from rapid.definitions.pipeline.models import (
     AFTERBURNER_SUFFIX,
     Pipeline,
@@ -31,6 +30,7 @@ from rapid.definitions.pipeline.models import (
     is_calib_build_pipeline,
     name_built_calib,
 )
+from rapid.definitions.pipeline_kinds import PipelineKind
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import ConfigurationError, NotFoundError, RapidError
 

@@ -20,6 +20,7 @@ from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.models import is_on_sky, may_be_on_sky
 from rapid.definitions.exposure.purpose import Series, find_purpose, find_series
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.pipeline_kinds import PipelineKind
 from rapid.documents import Model, NoExtraFieldsModel
 from rapid.stores.results.calib_notes import read_facts_from_notes
 
@@ -271,6 +272,20 @@ class ExposureSummary(NoExtraFieldsModel):
             return True
         is_graded = self.verdict is not None and self.verdict.judgement is not Judgement.CANNOT_TELL
         return is_graded and may_be_on_sky(self.image_type, self.info)
+
+    @property
+    def pipeline_kind(self) -> PipelineKind:
+        """What its pipeline measures, by the definitions of this installation."""
+        from rapid.definitions.pipeline.store import find_pipeline_kind  # The client must not need the definitions.
+
+        return find_pipeline_kind(self.pipeline)
+
+    @property
+    def is_of_master(self) -> bool:
+        """Whether it describes a calib that was built from this exposure and others."""
+        from rapid.definitions.pipeline.models import is_calib_build_pipeline
+
+        return is_calib_build_pipeline(self.pipeline)
 
     @property
     def purpose(self) -> Purpose:
