@@ -12,6 +12,8 @@ from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.features.inputs import DetectorRow, ReferenceExposure
 from payloads.verdict.judge import choose_judge, judge_features
 from payloads.verdict.requirements import load_requirements
+from rapid.alerts.blind_spots import GRADE, find_blind_spots
+from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from replay.simulated.bleeds import spill_column
@@ -113,6 +115,18 @@ def test_the_first_spectrum_of_a_target_says_that_cloud_was_not_checked(flux_e):
     assert (verdict.judgement, verdict.unchecked) == ("good", ("clouds",))
 
 
-def test_a_result_without_a_rate_stays_ungraded():
+def test_a_result_without_a_rate_stays_ungraded_and_counts_as_blindness():
     features = extract(1, {"spectrum_found": True, "spectrum_trace_px": 300.0})
-    assert judge_features(features, ExposureHistory()).judgement == "cannot_tell"
+    verdict = judge_features(features, ExposureHistory())
+    assert verdict.judgement == "cannot_tell"
+    assert find_blind_spots(make_summary(1, verdict=verdict).model_copy(update={"pipeline": "spectrum"}))[GRADE]
+
+
+@pytest.mark.parametrize(("sun_altitude_deg", "grade"), [(40.0, "cannot_tell"), (-40.0, "bad")])
+def test_the_blank_image_of_a_checkout_is_no_fault_by_day(sun_altitude_deg, grade):
+    features = extract(1, measure(1, flux_e=0.0))
+    changes = {
+        "setup": features.setup.model_copy(update={"purpose": Purpose.ENGINEERING}),
+        "background": features.background.model_copy(update={"sun_altitude_deg": sun_altitude_deg}),
+    }
+    assert judge_features(features.model_copy(update=changes), ExposureHistory()).judgement == grade

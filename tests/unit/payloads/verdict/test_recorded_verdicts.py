@@ -25,7 +25,7 @@ from tests.support.paths import ROOT, SHARED
 from tests.unit.payloads.verdict.test_separating_evidence import SERIES
 
 FOLDER = ROOT / "tests" / "data" / "recorded_verdicts"
-GROUPS = ("real_frames", "injected_faults", "mosaics", "made_up")
+GROUPS = ("real_frames", "injected_faults", "mosaics", "made_up", "spectra")
 RUBIN_TABLES = SHARED / "rubin" / "visits"
 RUBIN_NIGHTS = ("LSSTCam_20260223", "LSSTCam_20260227", "LSSTComCam_20241108", "LSSTComCam_20241117")
 
