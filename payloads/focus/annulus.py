@@ -14,6 +14,8 @@ N_SECTORS = 36
 """Number of angular sectors. Sectors of 10 degrees resolve the ring's ellipticity and still have enough signal."""
 N_ITERATIONS, MIN_SHIFT_PX = 4, 0.1
 """Maximum number of recentrings, and the shift below which they end. The first moves the centre by pixels."""
+MIN_CLEAN_EDGE_SIGMA = 3.0
+"""Half the brightness of a ring, in units of a bin's noise, above which noise makes no false edges."""
 MIN_SECTORS = 18
 """With fewer than half of the sectors, centre, radius and ellipticity cannot be separated."""
 
@@ -91,18 +93,20 @@ def _sector_profiles(
 
 
 def _find_crossings(
-    profiles: NDArray[np.float64], levels: NDArray[np.float64], starts: NDArray[np.intp]
+    profiles: NDArray[np.float64], levels: NDArray[np.float64], starts: NDArray[np.intp], *, is_noisy: bool
 ) -> NDArray[np.float64]:
     """Return the radius [px] at which each profile falls below its level, from its start on; NaN if it never does.
 
     Noise gives a faint ring several crossings, of which the first lies too far inside. The one that best divides the bright
-    bins from the dark ones is taken.
+    bins from the dark ones is then taken. In a bright ring, the later crossings belong to a neighbour.
     """
     values, next_values, levels = profiles[:, :-1], profiles[:, 1:], levels[:, None]
     is_crossing = (next_values < levels) & (levels <= values) & (np.arange(values.shape[1]) >= starts[:, None])
     sectors = np.flatnonzero(is_crossing.any(axis=1))
-    balance = np.cumsum(np.minimum(values - levels, levels), axis=1)
-    k = np.where(is_crossing, balance, -np.inf)[sectors].argmax(axis=1)
+    k = is_crossing[sectors].argmax(axis=1)
+    if is_noisy:
+        balance = np.cumsum(np.minimum(values - levels, levels), axis=1)
+        k = np.where(is_crossing, balance, -np.inf)[sectors].argmax(axis=1)
     radii = np.full(len(profiles), np.nan)
     # Bin k has radii k to k+1, so its value belongs to the middle.
     radii[sectors] = k + 0.5 + (values - levels)[sectors, k] / (values - next_values)[sectors, k]
@@ -184,7 +188,9 @@ def measure_annulus(
         )
         peak_radii = low + np.argmax(mean[:, low:high], axis=1)
         profiles, levels = _smooth(mean), np.where(is_detected, 0.5 * ring_level, np.nan)
-        fit = _fit_edge(_find_crossings(profiles, levels, peak_radii))
+        bin_noise = noise / math.sqrt(2.0 * math.pi * radius_px / N_SECTORS)
+        is_noisy = 0.5 * median(np.nan_to_num(ring_level)) < MIN_CLEAN_EDGE_SIGMA * bin_noise
+        fit = _fit_edge(_find_crossings(profiles, levels, peak_radii, is_noisy=is_noisy))
         if fit is None:
             return None
         coefficients, rms, keep = fit
@@ -193,7 +199,7 @@ def measure_annulus(
             return None
         if math.hypot(coefficients[1], coefficients[2]) < MIN_SHIFT_PX:
             break
-    inner_edge_radii = n_radii - _find_crossings(profiles[:, ::-1], levels, n_radii - 1 - peak_radii)
+    inner_edge_radii = n_radii - _find_crossings(profiles[:, ::-1], levels, n_radii - 1 - peak_radii, is_noisy=is_noisy)
     n_good = int(np.count_nonzero(keep))
     inner_radii = inner_edge_radii[np.isfinite(inner_edge_radii) & (inner_edge_radii > 1.5)]
     return Annulus(

@@ -34,7 +34,7 @@ MAX_BAD_FRACTION = 0.02
 """Maximum fraction of bad pixels in the stamp of a donut."""
 
 MIN_RELATIVE_FLUX = 0.02
-"""Flux of a donut, relative to the brightest one, below which it is ignored. Many noisy ones would outvote the target."""
+"""Flux of a donut, relative to the brightest one, below which the metrics ignore it. Many noisy ones would outvote the target."""
 
 MAX_ELLIPTICITY = 0.3
 """Maximum ellipticity of a donut. Aberrations and vignetting cause less, so a larger one means a blend."""
@@ -228,9 +228,7 @@ def warm_up_donuts() -> None:
 
 
 def _reject_outliers(donuts: list[Donut]) -> list[Donut]:
-    """Reject faint donuts, and sources of another size (blends, galaxies, ghosts). All stars are equally far from focus."""
-    brightest_e = max((donut.flux_e for donut in donuts), default=0.0)
-    donuts = [donut for donut in donuts if donut.flux_e >= MIN_RELATIVE_FLUX * brightest_e]
+    """Reject sources of another size (blends, galaxies, ghosts), because all stars are equally far from focus."""
     if len(donuts) < 4:
         return donuts
     diameters = np.array([donut.diameter_px for donut in donuts])
@@ -258,7 +256,8 @@ def donut_metrics(measured: Donuts) -> dict[str, Metric]:
     metrics |= {"n_donuts": len(measured), "defocus_sign_known": measured.commanded_um is not None}
     if not measured.donuts:
         return metrics
-    donuts = measured.donuts
+    brightest_e = max(abs(donut.flux_e) for donut in measured.donuts)
+    donuts = [donut for donut in measured.donuts if abs(donut.flux_e) >= MIN_RELATIVE_FLUX * brightest_e]
     diameters = np.array([donut.diameter_px for donut in donuts])
     inner = [2.0 * d.annulus.inner_radius_px for d in donuts if d.annulus.inner_radius_px is not None]
     sign = -1.0 if measured.commanded_um is not None and measured.commanded_um < 0 else 1.0
