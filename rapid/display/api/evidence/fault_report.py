@@ -59,8 +59,6 @@ def _describe_verdict(verdict: Verdict, earlier: Sequence[ExposureSummary]) -> I
         yield f"  Place: {format_names(cause.components, limit=None) or cause.place or 'the whole field'}"
         if cause.kind not in DRIFTS:
             yield f"  Since: {_describe_exposure(affected[-1])}{last_without}"
-        if cause.kind == verdict.main_cause and verdict.since and verdict.since != begin_utc(affected[-1]):
-            yield f"  It has been the reason for the grade since {verdict.since:%H:%M} UTC."
         yield from (f"  {evidence.what}: {_format_evidence(evidence)}" for evidence in cause.evidence)
     for check in verdict.checks:
         if check.judgement.is_miss:
