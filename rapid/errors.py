@@ -130,10 +130,6 @@ class BadRequestError(FieldError):
     code = "bad_request"
 
 
-class StillRunningError(BadRequestError):
-    """A campaign cannot be resumed, because it has not ended."""
-
-
 class RawError(RapidError):
     """A raw cannot be processed and must be quarantined."""
 

@@ -28,7 +28,7 @@ from rapid.definitions.pipeline.models import (
 )
 from rapid.definitions.pipeline.store import find_payload, load_pipeline
 from rapid.definitions.telemetry import SeriesName
-from rapid.errors import BadRequestError, ConfigurationError, NotFoundError, StillRunningError
+from rapid.errors import BadRequestError, ConfigurationError, NotFoundError
 from rapid.stores.exclusions.rules import RuleError, parse_rule
 
 
@@ -227,7 +227,7 @@ def check_run(spec: RequestSpec, existing_request: RequestRecord | None, *, is_o
         hint = "; to continue it, use resume" if campaign is not None and earlier_campaign is not None else ""
         raise BadRequestError("run", f"request {existing_request.request_id} already has the name {spec.run}{hint}")
     if is_open:
-        raise StillRunningError("run", f"campaign {spec.run} is still running ({existing_request.request_id})")
+        raise BadRequestError("run", f"campaign {spec.run} is still running ({existing_request.request_id})")
     if earlier_campaign.model_copy(update={"resume": True}) != campaign or existing_request.spec is None:
         raise BadRequestError("select.campaign", f"is different from the start of campaign {spec.run}")
     for name in ("pipeline", "config", "detectors"):

@@ -39,7 +39,7 @@ from rapid.display.api.requests import (
 )
 from rapid.display.api.routes import DayObs
 from rapid.display.live.reader import EventReader
-from rapid.errors import BadRequestError, NotFoundError, StillRunningError
+from rapid.errors import BadRequestError, NotFoundError
 
 MAX_NIGHTS = 31
 """Maximum number of nights in one query for missing results."""
@@ -203,12 +203,15 @@ def campaign_routes(service: CampaignService) -> APIRouter:
     )
     async def resume(name: CampaignName, request: Request, response: Response, user: Author) -> Any:
         """Resume a campaign that has ended. Stored results are kept, and failed detectors are retried."""
+        record = await service.find(name)
+        if not record.state.is_final:
+            message = f"run: campaign {name} is still running ({record.request_id})"
+            return JSONResponse(make_error_body("conflict", message, "run"), status_code=409)
+
         try:
             return make_accepted_response(
-                request, response, await service.submit(make_resume_request(await service.find(name)), by=user.name)
+                request, response, await service.submit(make_resume_request(record), by=user.name)
             )
-        except StillRunningError as error:
-            return JSONResponse(make_error_body("conflict", error.message, error.field), status_code=409)
         except BadRequestError as error:
             raise _strip_selection_prefix(error) from error
 

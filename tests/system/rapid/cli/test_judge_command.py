@@ -193,8 +193,8 @@ def test_the_seeing_monitor_explains_wide_stars(night, tmp_path):
     (tmp_path / "dimm.csv").write_text("\n".join(["time,seeing", *readings]))
     variables = {"RAPID_SEEING_MONITOR": str(tmp_path / "dimm.csv")}
     rows = json.loads(run_judge(night.folder, "--json", *map(str, night.paths[-6:-1]), variables=variables).stdout)
-    assert rows[-1]["reason"].startswith("Seeing")
-    assert not night.rows["=blurred.fits"]["reason"].startswith("Seeing")
+    assert rows[-1]["cause"].startswith("Seeing")
+    assert not night.rows["=blurred.fits"]["cause"].startswith("Seeing")
 
 
 def test_a_missing_path_gets_one_message_and_no_table(tmp_path):
