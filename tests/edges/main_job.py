@@ -26,9 +26,8 @@ def test_raws_become_a_verdict_and_a_mosaic(tmp_path, cold_start):
             client.request(exposures=EXPOSURE, accept_s=WAIT_S).wait(WAIT_S)
         summary = web.get(f"api/exposures/{EXPOSURE}/versions").json()[0]
         assert summary["n_finished"] == 2
-        assert summary["metrics"]["psf_fwhm_arcsec_median"] == pytest.approx(
-            11.05, rel=0.05
-        )  # This camera has large pixels.
+        # Gaussian fits to the stars of these raws give 1.4 pixels of 6.4 arcsec.
+        assert summary["metrics"]["psf_fwhm_arcsec_median"] == pytest.approx(8.9, rel=0.05)
         assert summary["verdict"]["judgement"] in {"good", "usable"}, summary["verdict"]
         for path in ("", "openapi.json", f"exposure/{EXPOSURE}", f"products/{summary['products']['mosaic']}"):
             assert web.get(path, follow_redirects=True).status_code == 200, path
