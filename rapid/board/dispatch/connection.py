@@ -253,6 +253,9 @@ class BlockingConnection(_Connection):
             if isinstance(error, UnicodeError) or not was_closed:
                 raise
             raise RedisConnectionError("the connection was closed") from error
+        finally:
+            if client is not self._client:  # A connection that was being opened has outlasted the client's closing.
+                self._close_client(client)
 
     @staticmethod
     def _close_client(client: Any) -> None:
@@ -305,19 +308,26 @@ class AsyncConnection(_Connection):
 
     async def _execute(self, step: Command | _Wait | _ReplaceClient) -> Any:
         if isinstance(step, Command):
-            try:
-                async with reply_timeout(step.block_s + COMMAND_TIMEOUT_S) as timer:
-                    if step.max_bytes:
-                        return await execute_truncated_async(self._client, step, timer=timer, idle_s=COMMAND_TIMEOUT_S)
-                    return await self._client.execute_command(*step.args)
-            except TimeoutError as error:
-                raise RedisTimeoutError("no answer in time") from error
+            return await self._send(step)
         if isinstance(step, _Wait):
             await wait_for_event(self.closing, step.seconds)
             return self.closing.is_set()
         old_client, self._client = self._client, step.client
         await self._close_client(old_client)
         return None
+
+    async def _send(self, command: Command) -> Any:
+        client = self._client
+        try:
+            async with reply_timeout(command.block_s + COMMAND_TIMEOUT_S) as timer:
+                if command.max_bytes:
+                    return await execute_truncated_async(client, command, timer=timer, idle_s=COMMAND_TIMEOUT_S)
+                return await client.execute_command(*command.args)
+        except TimeoutError as error:
+            raise RedisTimeoutError("no answer in time") from error
+        finally:
+            if client is not self._client:  # A connection that was being opened has outlasted the client's closing.
+                await self._close_client(client)
 
     @staticmethod
     async def _close_client(client: Any) -> None:

@@ -2,6 +2,7 @@
 
 import asyncio
 import contextlib
+import gc
 
 import pytest
 import redis
@@ -66,6 +67,19 @@ def test_a_worker_moves_without_a_head(address):
         job_queue.ping()
         wait_until(lambda: not address.list_old_users())
     assert address_watch.count_moves(url) == 1
+
+
+@pytest.mark.parametrize("n_steps", range(6))
+async def test_a_connection_that_is_being_opened_during_a_move_does_not_stay_open(address, monkeypatch, n_steps):
+    async with AsyncJobQueue(address.url("head"), CAMERA) as job_queue:
+        calls = [asyncio.create_task(job_queue.execute(read_data_loss)) for _ in range(3)]
+        for _ in range(n_steps):
+            await asyncio.sleep(0)  # noqa: TID251 - one step of the event loop, not a wait
+        monkeypatch.setattr("rapid.board.dispatch.connection.count_moves", lambda _url: 1)
+        assert await job_queue.execute(read_data_loss) is None
+        assert await asyncio.gather(*calls) == [None] * 3
+    gc.collect()  # A connection that is still open warns now, which fails the test.
+    await async_wait_until(lambda: not address.list_old_users())
 
 
 async def test_a_head_takes_the_scripts_along_and_records_the_loss(address, tmp_path):
