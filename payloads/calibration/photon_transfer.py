@@ -3,7 +3,10 @@
 These are pure functions of arrays, called by `payloads.calibration.ptc`.
 """
 
+from collections.abc import Callable
 from dataclasses import dataclass
+from functools import partial
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -21,6 +24,9 @@ MAX_LEVEL_DIFFERENCE = 0.05
 
 TURNOFF_DROP_FRACTION = 0.03
 """Fractional drop of the variance that marks the turn-off, where charge spills over and evens out the pixels."""
+
+MAX_PARTLY_SATURATED = 3
+"""Number of the brightest pairs that are tested for saturation in a part of the amplifier."""
 
 MIN_POINTS = 3
 MODEL_ERROR = 1e-3
@@ -162,7 +168,7 @@ def model_variance(mean_adu: NDArray[np.float64], gain: float, a00: float, noise
     """
     exponent = 2.0 * a00 * mean_adu * gain
     with np.errstate(divide="ignore", invalid="ignore"):
-        factor = np.where(np.abs(exponent) > 1e-9, np.expm1(exponent) / exponent, 1.0)
+        factor = np.where(exponent != 0.0, np.expm1(exponent) / exponent, 1.0)
     return np.asarray(mean_adu / gain * factor + noise_adu2)
 
 
@@ -179,6 +185,24 @@ def _below_turnoff(mean: NDArray[np.float64], variance: NDArray[np.float64]) -> 
             return keep, True
         max_variance = max(max_variance, float(variance[index]))
     return keep, False
+
+
+def _are_below_curve(fit: Any, residuals: Callable[[NDArray[np.float64]], NDArray[np.float64]], n_points: int) -> bool:
+    """Return whether points that are not in a fit all lie significantly below its extrapolation.
+
+    Parameters
+    ----------
+    residuals
+        For the fit's parameters, returns an array that begins with the normalised residuals of these points.
+    """
+    from scipy.optimize import approx_fprime
+
+    slopes = np.atleast_2d(approx_fprime(fit.x, residuals))
+    curve_variance = np.diag(slopes @ np.linalg.pinv(fit.jac.T @ fit.jac) @ slopes.T)
+    chi2_per_dof = np.sum(np.square(fit.fun)) / max(len(fit.fun) - len(fit.x), 1)
+    error = np.sqrt((1.0 + curve_variance) * max(chi2_per_dof, 1.0))
+    is_below = residuals(fit.x) < -N_SIGMA * error
+    return bool(is_below[:n_points].all())
 
 
 def fit_photon_transfer(
@@ -223,22 +247,29 @@ def fit_photon_transfer(
             normalised = np.append(normalised, (noise - noise_guess) / (0.05 * noise_guess))
         return np.asarray(normalised)
 
-    start = np.array([np.log(gain_guess), 0.0, 1.0])
+    def fit_points(is_used: NDArray[np.bool_]) -> Any:
+        start = np.array([np.log(gain_guess), 0.0, 1.0])
+        return least_squares(residuals, start, args=(is_used,), x_scale=(0.01, 1.0, 0.1), max_nfev=200)
+
+    # A vignetted amplifier saturates only in part, so its variance still grows. Such pairs would bend the whole curve
+    # instead of standing out, and are therefore compared with the curve of the fainter ones.
+    for n_suspects in range(min(MAX_PARTLY_SATURATED, int(keep.sum()) - MIN_POINTS - 1), 0, -1):
+        suspects = np.zeros_like(keep)
+        suspects[np.argsort(np.where(keep, mean, -np.inf))[-n_suspects:]] = True
+        fainter = keep & ~suspects
+        if _are_below_curve(fit_points(fainter), partial(residuals, is_used=suspects), n_suspects):
+            keep, has_turnoff = fainter, True
+            break
+
     fit = None
     for _ in range(4):
         if np.count_nonzero(keep) < MIN_POINTS:
             return None
-        fit = least_squares(residuals, start, args=(keep,), x_scale=(0.01, 1.0, 0.1), max_nfev=200)
+        fit = fit_points(keep)
         if not fit.success or not np.isfinite(fit.x).all():
             return None
         deviations = np.abs(residuals(fit.x, np.ones(len(mean), dtype=bool))[: len(mean)])
         inliers = keep & (deviations <= max(N_SIGMA, 5.0 * MAD_TO_SIGMA * float(np.median(deviations[keep]))))
-        # A vignetted amplifier saturates only in part. Its highest pair then bends the whole curve, and is no outlier.
-        highest = int(np.argmax(np.where(keep, mean, -np.inf)))
-        is_bent = np.median(deviations[keep]) > N_SIGMA and np.count_nonzero(keep) > MIN_POINTS + 1
-        if is_bent and not has_turnoff:
-            inliers = keep & (np.arange(len(mean)) != highest)
-            has_turnoff = True
         if (inliers == keep).all():
             break
         keep = inliers
