@@ -242,6 +242,11 @@ def unit_to_symbol(unit: str) -> str:
     return unit.replace("2", "²")
 
 
+@lru_cache(maxsize=1)
+def _read_packaged_table() -> MetricTable:
+    return read_model(PACKAGED, MetricTable, field=PATH_VARIABLE)
+
+
 def load_metrics(*folders: Path) -> MetricTable:
     """Return the package's table with the entries of the YAML files in some folders.
 
@@ -250,7 +255,7 @@ def load_metrics(*folders: Path) -> MetricTable:
     ConfigurationError
         Raised if a file cannot be read or is not valid; the error names file and field.
     """
-    table = read_model(PACKAGED, MetricTable, field=PATH_VARIABLE)
+    table = _read_packaged_table()
     for folder in folders:
         if not folder.is_dir():
             raise ConfigurationError(PATH_VARIABLE, f"{folder} is not a folder")

@@ -25,7 +25,7 @@ def render(folder: Path) -> tuple[dict[str, Any], ...]:
         ["kubectl", "kustomize", str(folder)], capture_output=True, text=True, check=False, timeout=60
     )
     assert process.returncode == 0, process.stderr
-    return tuple(item for item in yaml.safe_load_all(process.stdout) if item)
+    return tuple(item for item in yaml.load_all(process.stdout, yaml.CSafeLoader) if item)
 
 
 def list_pods(objects: tuple[dict[str, Any], ...]) -> list[tuple[str, dict[str, Any]]]:

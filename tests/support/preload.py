@@ -25,6 +25,7 @@ importlib.import_module("cv2").setNumThreads(1)
 for name in MODULES:
     importlib.import_module(name)
 importlib.import_module("rapid.definitions.camera.store").load_camera("LSSTCam")  # Most test cameras are based on it.
+importlib.import_module("rapid.definitions.metrics").load_metrics()
 
 # Load the kernels. Forked processes may have other plugins, so they must not find ours in a cache: pipelines are cached
 # by search path, and no test uses this one.
