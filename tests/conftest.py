@@ -95,6 +95,14 @@ def _copied_stores() -> Iterator[None]:
         yield
 
 
+@pytest.fixture(scope="module")
+def without_plots() -> Iterator[None]:
+    """Keep the gathers of a module from drawing plots, which cost more than all other work on a small camera's raws."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("RAPID_DRAW_PLOTS", "false")
+        yield
+
+
 @pytest.fixture
 def cold_start(_forked_roles: None) -> Iterator[None]:
     """Start the roles of supervisors, and the children of roles, as in production: each with a new interpreter."""

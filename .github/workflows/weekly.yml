@@ -1,4 +1,4 @@
-# The tests that need large downloads or other projects' programs. A skip fails each of them.
+# The tests that need CCDs of full size, large downloads or other projects' programs. A skip fails each of them.
 name: Weekly
 
 on:
@@ -20,6 +20,8 @@ jobs:
         include:
           - target: skies
             arguments: --fail-on-skip
+          - target: test-long
+            arguments: --selection=full-size -ptests.support.no_skips
           - target: neighbours
           - target: stack-test
             arguments: -ptests.support.no_skips --deselect=tests/stack/wavefront_checks.py

@@ -1,8 +1,8 @@
 """A pytest plugin that divides the tests between `make test` and `make test-long`.
 
 Load it with ``-p tests.support.selection --selection=short`` or ``--selection=long``. The short selection has the fast unit
-tests and what ``tests/short_selection.txt`` lists. The long one has exactly the rest, so a new test runs in one of them
-without being listed anywhere.
+tests and what ``tests/short_selection.txt`` lists. The long one has the rest, so a new test runs in one of them
+without being listed anywhere. Only tests with the marker ``full_size`` have a selection of their own.
 """
 
 from collections.abc import Collection, Iterator
@@ -31,13 +31,21 @@ def is_short(nodeid: str, markers: Collection[str]) -> bool:
     return not {nodeid.partition("::")[0], nodeid.partition("[")[0], nodeid}.isdisjoint(read_entries())
 
 
+def find_selection(item: pytest.Item) -> str:
+    """Return the one selection to which a test belongs."""
+    markers = {marker.name for marker in item.iter_markers()}
+    if "full_size" in markers:
+        return "full-size"
+    return "short" if is_short(item.nodeid, markers) else "long"
+
+
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--selection", choices=("short", "long"), default="short", help="The tests to run.")
+    parser.addoption("--selection", choices=("short", "long", "full-size"), default="short", help="The tests to run.")
 
 
 def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
     """Do not import test files of which the short selection has nothing."""
-    if config.getoption("selection") == "long" or not collection_path.match("test_*.py"):
+    if config.getoption("selection") != "short" or not collection_path.match("test_*.py"):
         return None
     file = collection_path.relative_to(config.rootpath).as_posix()
     is_needed = file.startswith(UNIT_TIER) or any(entry.partition("::")[0] == file for entry in read_entries())
@@ -46,12 +54,10 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> Iterator[None]:
-    """Deselect the tests of the other selection, after all plugins have added their markers."""
+    """Deselect the tests of the other selections, after all plugins have added their markers."""
     yield
-    wants_short = config.getoption("selection") == "short"
     selected, deselected = [], []
     for item in items:
-        markers = {marker.name for marker in item.iter_markers()}
-        (selected if is_short(item.nodeid, markers) == wants_short else deselected).append(item)
+        (selected if find_selection(item) == config.getoption("selection") else deselected).append(item)
     config.hook.pytest_deselected(items=deselected)
     items[:] = selected

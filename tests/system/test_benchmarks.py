@@ -77,6 +77,8 @@ TINY_RUNS = {
     "verdict_cost": TinyRun("--exposures 11", is_forked=False),
     "viewer": TinyRun("--frames 3", camera="LSSTCam", is_forked=False),
 }
+FULL_SIZE = {"active_optics", "viewer"}
+"""The benchmarks that work only with many CCDs of their real size."""
 
 
 def make_environment() -> dict[str, str]:
@@ -85,12 +87,14 @@ def make_environment() -> dict[str, str]:
 
 def test_every_benchmark_has_a_tiny_run():
     names = {path.stem.removeprefix("bench_") for path in (ROOT / "bench").glob("bench_*.py")}
-    assert names == {*TINY_RUNS, "stack"}
+    assert names == {*TINY_RUNS, "stack"}  # `make stack-test` runs the last one.
 
 
 @pytest.mark.slow("a benchmark starts its own processes")
 @pytest.mark.timeout(TIMEOUT_S + 60)
-@pytest.mark.parametrize("name", TINY_RUNS)
+@pytest.mark.parametrize(
+    "name", [pytest.param(name, marks=pytest.mark.full_size) if name in FULL_SIZE else name for name in TINY_RUNS]
+)
 def test_a_benchmark_runs_to_its_end(name, tmp_path):
     run = TINY_RUNS[name]
     if missing := [package for package in run.needs.split() if importlib.util.find_spec(package) is None]:
@@ -106,13 +110,3 @@ def test_a_benchmark_runs_to_its_end(name, tmp_path):
         done = subprocess.run(command, capture_output=True, text=True, check=False, **options)
     assert done.returncode == 0, done.stdout[-2000:] + done.stderr[-5000:]
     assert done.stdout.strip()
-
-
-@pytest.mark.slow("runs the Science Pipelines' tasks")
-@pytest.mark.timeout(TIMEOUT_S)
-def test_the_benchmark_of_the_science_pipelines_runs_to_its_end(tmp_path):
-    python = ROOT / "tests/stack/python"
-    if subprocess.call([python, "--is-installed"]):
-        pytest.skip("needs the Science Pipelines, which `make stack-test` installs")
-    command = [python, ROOT / "bench/bench_stack.py", "--json"]
-    assert "tasks_s" in subprocess.check_output(command, cwd=tmp_path, text=True)

@@ -3,7 +3,6 @@
 import contextlib
 import json
 from itertools import groupby
-from pathlib import Path
 
 import pytest
 import yaml
@@ -16,12 +15,13 @@ from rapid.stores.results.store import open_results
 from replay.simulated.plan import PACKAGED_PLANS, NightPlan
 from tests.support.fork_server import run_rapid
 from tests.support.observatory_calibs import certify_observatory_calibs
+from tests.support.paths import ROOT
 from tests.support.running_day import TIMEOUT_S, run_system
 from tests.support.waiting import wait_until
 
-SUMMIT_VALUES = Path(__file__).parents[3] / "k8s/chart/values-summit.yaml"
+SUMMIT_VALUES = ROOT / "k8s/chart/values-summit.yaml"
 
-pytestmark = pytest.mark.timeout(2 * TIMEOUT_S)
+pytestmark = [pytest.mark.timeout(2 * TIMEOUT_S), pytest.mark.usefixtures("without_plots")]
 
 
 class Day:
@@ -98,9 +98,23 @@ class Day:
         return [alert.problem for alert in sorted(alerts, key=lambda alert: alert.begun_at)]
 
 
-@pytest.mark.slow("simulates and processes 150 CCDs at full size")
-def test_an_ordinary_day_is_graded_and_calibrated_and_pages_nobody(tmp_path):
-    day = Day(tmp_path)
+def write_defect_limits(folder, scale_down):
+    """Scale the packaged limits. Dim edges and bad columns keep their width in pixels, so they cover more of a small CCD."""
+    packaged = yaml.safe_load((ROOT / "payloads/verification/data/thresholds.yaml").read_text())["thresholds"]
+    limits = [entry for entry in packaged if entry["test"] == "FRACTION"]
+    for entry in limits:
+        entry["warn"]["high"] *= scale_down
+    path = folder / "thresholds.yaml"
+    path.write_text(yaml.safe_dump({"thresholds": limits}))
+    return path
+
+
+@pytest.mark.slow("simulates and processes 150 raws")
+@pytest.mark.parametrize("scale_down", [2, pytest.param(1, marks=pytest.mark.full_size)])
+def test_an_ordinary_day_is_graded_and_calibrated_and_pages_nobody(tmp_path, monkeypatch, scale_down):
+    if scale_down > 1:
+        monkeypatch.setenv("RAPID_THRESHOLDS", str(write_defect_limits(tmp_path, scale_down)))
+    day = Day(tmp_path, scale_down=scale_down)
     with day.play(with_imported_calibs=True):
         visits, calibrations = day.list_summaries("science"), day.list_summaries("calibration")
         calibs = day.results.calibs("LSSTCam", state=None)
