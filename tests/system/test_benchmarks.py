@@ -15,6 +15,8 @@ from tests.support.fork_server import run_module
 ROOT = Path(__file__).parents[2]
 TIMEOUT_S = 900
 
+pytestmark = pytest.mark.usefixtures("without_plots")
+
 
 class TinyRun(NamedTuple):
     """The arguments of a benchmark, the optional packages that it needs, and the number of roles that it starts.
