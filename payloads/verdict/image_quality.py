@@ -28,6 +28,7 @@ from payloads.verdict.contributions import (
     FwhmContribution,
     FwhmContributions,
 )
+from payloads.verdict.star_moments import star_moments
 
 Array = NDArray[np.float64]
 
@@ -171,14 +172,14 @@ class _Problem:
             )
         self.is_measured = np.isfinite(cells.values)
 
-    def predict(self, parameters: Array, whitening: Array | None = None) -> Array:
-        """Return the predicted measurements, of shape (n_sets, n_cells, 8): log size, e1, e2, kurtosis, coma, trefoil.
+        self._design_shifts = telescope.design[:, None] @ telescope.slopes
+        self._shifts_per_parameter = self._compute_zernikes(np.eye(N_PARAMETERS)).swapaxes(0, 1) @ telescope.slopes
 
-        The size and all higher moments are in units of the measured star, or of another ``whitening`` matrix.
-        """
-        cells, telescope = self.cells, self.telescope
+    def _compute_zernikes(self, parameters: Array) -> Array:
+        """Return what is added to the design's wavefront, of shape (n_sets, n_cells, n_terms). It must be linear."""
+        cells = self.cells
         defocus = parameters[:, FOCUS, None] + parameters[:, [TILT_X, TILT_Y]] @ np.array([cells.x, cells.y])
-        zernikes = telescope.design + telescope.camera_shift * defocus[:, :, None]
+        zernikes = self.telescope.camera_shift * defocus[:, :, None]
         zernikes[:, :, 1 : 1 + ZERNIKES.stop - ZERNIKES.start] += parameters[:, None, ZERNIKES]
         linear_1, linear_2, sine, cosine = (
             parameters[:, index, None] for index in (LINEAR_ASTIGMATISM_1, LINEAR_ASTIGMATISM_2, TREFOIL, TREFOIL + 1)
@@ -187,13 +188,21 @@ class _Problem:
         sine, cosine = MIRROR_ASTIGMATISM * sine, MIRROR_ASTIGMATISM * cosine
         zernikes[:, :, 1] += (linear_2 - sine) * cells.x + (linear_1 + cosine) * cells.y
         zernikes[:, :, 2] += (linear_1 - cosine) * cells.x - (linear_2 + sine) * cells.y
-        x, y = (parameters[:, index, None] / SIGMA_TO_FWHM for index in (MOTION_X, MOTION_Y))
-        moments = optics.star_moments(
-            (zernikes.swapaxes(0, 1) @ telescope.slopes).swapaxes(1, 2),
+        return np.asarray(zernikes)
+
+    def predict(self, parameters: Array, whitening: Array | None = None) -> Array:
+        """Return the predicted measurements, of shape (n_sets, n_cells, 8): log size, e1, e2, kurtosis, coma, trefoil.
+
+        The size and all higher moments are in units of the measured star, or of another ``whitening`` matrix.
+        """
+        cells, telescope = self.cells, self.telescope
+        x, y = (parameters[:, index] / SIGMA_TO_FWHM for index in (MOTION_X, MOTION_Y))
+        moments = star_moments(
+            self._design_shifts + parameters @ self._shifts_per_parameter,
             telescope.light,
-            seeing_arcsec=np.exp(parameters[:, SEEING, None]),
-            outer_scale=parameters[:, TURBULENCE, None],
-            blur=np.array([x * x + self.pixel_variance, y * y + self.pixel_variance, x * y]),
+            seeing_arcsec=np.exp(parameters[:, SEEING]),
+            outer_scale=parameters[:, TURBULENCE],
+            blur=np.column_stack([x * x + self.pixel_variance, y * y + self.pixel_variance, x * y]),
             whitening=self.whitening if whitening is None else whitening,
         )
         e1, e2 = moments.e1 + cells.values[:, 1], moments.e2 + cells.values[:, 2]

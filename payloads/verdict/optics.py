@@ -3,6 +3,7 @@
 The image is described by the numbers that `payloads.quality` measures: adaptive second moments, third moments, kurtosis.
 They are computed from rays through the illuminated part of the pupil. Each ray is blurred by the atmosphere, which is
 modelled as a sum of Gaussians. The moments of Gaussians have closed forms, so no image needs to be rendered.
+`payloads.verdict.star_moments` evaluates them.
 """
 
 import math
@@ -43,8 +44,6 @@ They are fitted to galsim's profiles. Adaptive widths and kurtosis agree to 0.00
 """
 SEEING_KURTOSIS = 2.11
 """Kurtosis of the seeing profile alone: 2.09 without an outer scale, 2.13 with one of 25 m."""
-POWER_FACTORS = ((1, 1), (2, 2), (1, 2), (3, 1), (3, 2), (4, 1), (4, 2), (3, 3), (3, 5), (3, 4), (5, 4), (4, 4))
-"""The powers of x and y up to the fourth order are 1, x, y, and the products of the earlier ones with these indices."""
 
 
 @lru_cache(maxsize=1)
@@ -147,29 +146,6 @@ class Telescope:
         return cls(design, shift, slopes, light / np.maximum(light.sum(axis=1, keepdims=True), 1e-9))
 
 
-@dataclass(frozen=True)
-class StarMoments:
-    """Moments of star images, weighted by Gaussians as `payloads.quality` does.
-
-    Attributes
-    ----------
-    size, e1, e2
-        Ratio of the squared widths of image and weight, and elongation beyond that of the weight. The weight has the
-        moments of a measured star: if that star is this one, they are 1, 0 and 0.
-    coma_x, coma_y, trefoil_x, trefoil_y, kurtosis
-        Higher moments in units of the weight's width.
-    """
-
-    size: Array
-    e1: Array
-    e2: Array
-    coma_x: Array
-    coma_y: Array
-    trefoil_x: Array
-    trefoil_y: Array
-    kurtosis: Array
-
-
 def whitening_matrix(width2: Array, e1: Array, e2: Array) -> Array:
     """Return the matrices of shape (..., 3), as xx, yy, xy, that make stars round with unit variance.
 
@@ -183,79 +159,3 @@ def whitening_matrix(width2: Array, e1: Array, e2: Array) -> Array:
     root = np.sqrt(np.maximum(xx * yy - xy * xy, 1e-12))
     scale = np.sqrt(xx + yy + 2 * root) * root
     return np.stack(((yy + root) / scale, (xx + root) / scale, -xy / scale), axis=-1)
-
-
-def star_moments(
-    shifts: Array, light: Array, *, seeing_arcsec: Array, outer_scale: Array, blur: Array, whitening: Array
-) -> StarMoments:
-    """Return the moments of star images; arrays of shape (...).
-
-    Parameters
-    ----------
-    shifts : ndarray of shape (2, ..., n_rays)
-        Where the rays land [arcsec].
-    light : ndarray of shape (..., n_rays)
-    outer_scale
-        Kind of turbulence: 0 for Kolmogorov's, 1 for von Karman's with an outer scale of 25 m.
-    blur : ndarray of shape (3, ...)
-        Further variance by pixel and motion, as xx, yy, xy [arcsec^2].
-    whitening : ndarray of shape (..., 3)
-        The weight, from `whitening_matrix`.
-    """
-    u, v, w = (whitening[..., index, None] for index in range(3))
-    x, y = (shift - np.einsum("...r,...r", shift, light)[..., None] for shift in shifts)
-    x, y = u * x + w * y, w * x + v * y
-    fractions = KOLMOGOROV_FRACTIONS + outer_scale[..., None] * (VON_KARMAN_FRACTIONS - KOLMOGOROV_FRACTIONS)
-    seeing_variance = (SEEING_SIGMAS * seeing_arcsec[..., None]) ** 2
-    xx, yy, xy = blur[0][..., None] + seeing_variance, blur[1][..., None] + seeing_variance, blur[2][..., None]
-    # The variance of each Gaussian in units of the weight, plus that of the weight; and its inverse.
-    a = 1 + u * u * xx + 2 * u * w * xy + w * w * yy
-    b = 1 + w * w * xx + 2 * v * w * xy + v * v * yy
-    c = u * w * xx + (u * v + w * w) * xy + v * w * yy
-    det = a * b - c * c
-    a, b, c = b / det, a / det, -c / det
-    # The light of each ray in each Gaussian under the weight, and the sums of the rays' powers with it. These arrays are
-    # large, so that copies of them would take most of the time.
-    powers = np.empty((3 + len(POWER_FACTORS), *x.shape))
-    powers[0], powers[1], powers[2] = 1.0, x, y
-    for power, (first, second) in zip(powers[3:], POWER_FACTORS, strict=True):
-        np.multiply(powers[first], powers[second], out=power)
-    weight = np.stack((-0.5 * a, -0.5 * b, -c), axis=-1) @ np.moveaxis(powers[3:6], 0, -2)
-    np.exp(weight, out=weight)
-    weight *= light[..., None, :]
-    sums = weight @ np.moveaxis(powers, 0, -1)
-    flux = fractions / np.sqrt(det)
-    sums *= (flux / (flux * sums[..., 0]).sum(-1, keepdims=True))[..., None]
-    s0, s10, s01, s20, s02, s11, s30, s21, s12, s03, s40, s31, s22, s13, s04 = np.moveaxis(sums, -1, 0).copy()
-    # Weight times Gaussian is a Gaussian about (m, n) = (a x + c y, c x + b y), with the variances p, q and covariance r.
-    p, q, r = 1 - a, 1 - b, -c
-    m, n = a * s10 + c * s01, c * s10 + b * s01
-    mm, nn = a * a * s20 + 2 * a * c * s11 + c * c * s02, c * c * s20 + 2 * b * c * s11 + b * b * s02
-    mn = a * c * s20 + (a * b + c * c) * s11 + b * c * s02
-    f, g, h = a * a + c * c, b * b + c * c, c * (a + b)  # m^2 + n^2 = f x^2 + g y^2 + 2 h x y
-    m_round = a * f * s30 + (2 * a * h + c * f) * s21 + (a * g + 2 * c * h) * s12 + c * g * s03
-    n_round = c * f * s30 + (2 * c * h + b * f) * s21 + (c * g + 2 * b * h) * s12 + b * g * s03
-    mmm = a * a * a * s30 + 3 * a * c * (a * s21 + c * s12) + c * c * c * s03
-    nnn = c * c * c * s30 + 3 * b * c * (c * s21 + b * s12) + b * b * b * s03
-    fourth = f * f * s40 + 4 * f * h * s31 + (2 * f * g + 4 * h * h) * s22 + 4 * g * h * s13 + g * g * s04
-
-    def total(terms: Array) -> Array:
-        return terms @ np.ones(len(SEEING_SIGMAS))
-
-    centre_x, centre_y = total(m), total(n)
-    size_x, size_y = total(mm + p * s0) - centre_x**2, total(nn + q * s0) - centre_y**2
-    half = np.clip((size_x + size_y) / 2, 0.01, 0.99)  # a half if image and weight are equally wide
-    stretch = 1 / (2 * half * (1 - half))
-    fourth += (6 * p + 2 * q) * mm + (6 * q + 2 * p) * nn + 8 * r * mn
-    fourth += (3 * p * p + 3 * q * q + 2 * p * q + 4 * r * r) * s0
-    # A measured star's weight has its own centre and width; to first order that changes the higher moments as follows.
-    return StarMoments(
-        size=half / (1 - half),
-        e1=stretch * (size_x - size_y),
-        e2=stretch * 2 * (total(mn + r * s0) - centre_x * centre_y),
-        coma_x=total(m_round + (3 * p + q) * m + 2 * r * n) - 2 * centre_x,
-        coma_y=total(n_round + (3 * q + p) * n + 2 * r * m) - 2 * centre_y,
-        trefoil_x=total(4 * mmm - 3 * m_round + 3 * (p - q) * m - 6 * r * n),
-        trefoil_y=total(3 * n_round - 4 * nnn + 3 * (p - q) * n + 6 * r * m),
-        kurtosis=total(fourth) / (2 * half) ** 2,
-    )

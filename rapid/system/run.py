@@ -259,14 +259,17 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
     results.close()
 
 
-def _preload_summary_libraries() -> None:
+def _preload_summary_libraries(camera: str) -> None:
     """Preload what summaries of sky exposures need. Otherwise the first one would take a second or two longer."""
     import cv2
 
     from payloads.focal_plane.kernels import load_kernels
+    from payloads.verdict import optics, star_moments
 
     cv2.setNumThreads(1)  # idle OpenCV threads would spin on the workers' cores
     load_kernels()
+    if optics.has_optical_design(camera):
+        star_moments.load_kernels()
 
 
 async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) -> None:
@@ -323,7 +326,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
         # Preload in a thread, after reporting ready: the first summary is usually minutes away, so the start need not wait.
         if expects_wavefronts(camera.name):
             fit_process.start()
-        preload_task = asyncio.create_task(asyncio.to_thread(_preload_summary_libraries))
+        preload_task = asyncio.create_task(asyncio.to_thread(_preload_summary_libraries, camera.name))
         missing_plots_task = asyncio.create_task(plot_queue.enqueue_missing(results, camera.name))
         plot_task = asyncio.create_task(plot_queue.run(stop) if settings.draw_plots else stop.wait())
         trend_task = asyncio.create_task(trends.run(stop))

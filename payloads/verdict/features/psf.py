@@ -14,7 +14,6 @@ from payloads.verdict.features.inputs import DetectorLike, finite_median, read_c
 from payloads.verdict.features.models import BlurBudget, Estimate, ExposureSetup, Psf, Sources
 from payloads.verdict.features.quorum import is_notable_part
 from payloads.verdict.features.rotation import measure_arcs
-from payloads.verdict.image_quality import separate_contributions
 from payloads.verdict.optics import has_optical_design
 from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, N_SOURCES_FOR_DOUBLES
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
@@ -163,6 +162,8 @@ def measure_budget(
         guide_star=_read_guide_star(metrics),
     )
     if rows and has_optical_design(camera.name) and psf.fwhm_px >= MIN_SAMPLED_PX:
+        from payloads.verdict.image_quality import separate_contributions  # It needs numba, which is slow to import.
+
         contributions = separate_contributions(
             _read_shapes(rows, camera, has_trails_or_doubles),
             camera=camera.name,

@@ -33,6 +33,7 @@ KERNEL_TESTS = (
     "raw/test_rice.py",
     "test_ranks.py",
     "test_vectors.py",
+    "verdict/test_optics.py",
 )
 """Files in ``tests/unit/payloads``."""
 

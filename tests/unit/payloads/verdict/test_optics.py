@@ -14,9 +14,9 @@ from payloads.verdict.optics import (
     TERMS,
     Telescope,
     compute_ray_slopes,
-    star_moments,
     whitening_matrix,
 )
+from payloads.verdict.star_moments import star_moments
 from tests.support.traced_design import EVEN_TERMS, TracedCamera
 
 SCALE = 0.2
@@ -54,24 +54,24 @@ def test_moments_are_those_of_a_drawn_star(focus_um: float, outer_scale: float) 
     star = measure_moments(image, None, at, at, half_size_px=40, guess_sigma_px=2.5, level=np.zeros(1), pixel_noise=1.0)
     width2 = (star.ixx + star.iyy) / 2 * (SIGMA_TO_FWHM * SCALE) ** 2
     moments = star_moments(
-        shifts,
+        shifts[:, :, None],
         telescope.light,
         seeing_arcsec=np.array([seeing]),
         outer_scale=np.array([outer_scale]),
-        blur=np.array([[SCALE**2 / 12], [SCALE**2 / 12], [0.0]]),
+        blur=np.array([[SCALE**2 / 12, SCALE**2 / 12, 0.0]]),
         whitening=whitening_matrix(width2, star.e1, star.e2),
     )
     higher = star.named_higher_moments()
     assert moments.size == pytest.approx(1.0, abs=0.03)
-    assert math.hypot(moments.e1[0], moments.e2[0]) < 0.01
-    assert moments.kurtosis == pytest.approx(higher["kurtosis"], abs=0.015)
+    assert math.hypot(moments.e1.item(), moments.e2.item()) < 0.01
+    assert moments.kurtosis[0] == pytest.approx(higher["kurtosis"], abs=0.015)
     for mine, theirs in (
         ("coma_x", "coma1"),
         ("coma_y", "coma2"),
         ("trefoil_x", "trefoil1"),
         ("trefoil_y", "trefoil2"),
     ):
-        assert getattr(moments, mine) == pytest.approx(higher[theirs], abs=0.005)
+        assert getattr(moments, mine)[0] == pytest.approx(higher[theirs], abs=0.005)
 
 
 @pytest.mark.parametrize(("camera", "radius_deg"), [("LSSTCam", 1.8), ("LSSTComCam", 0.3)])
