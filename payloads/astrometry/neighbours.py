@@ -38,6 +38,17 @@ class NeighbourSearch:
     def _make_keys(self, points: NDArray[np.float64]) -> NDArray[np.float64]:
         return np.asarray(np.floor(points[:, 1] / self._radius) * self._row_width + points[:, 0])
 
+    def _find_ranges(self, points: NDArray[np.float64]) -> tuple[Indices, Indices]:
+        """Return the starts and lengths of the three ranges of references of each point, one point after the other."""
+        own_keys = self._make_keys(points)
+        order = np.argsort(own_keys)  # A binary search is much faster for keys in ascending order.
+        keys = own_keys[order] + self._row_width * np.array([[-1.0], [0.0], [1.0]])
+
+        begins, ends = np.empty((2, len(points), 3), np.intp)
+        begins[order] = self._keys.searchsorted(keys - self._radius, side="left").T
+        ends[order] = self._keys.searchsorted(keys + self._radius, side="right").T
+        return begins.ravel(), (ends - begins).ravel()
+
     def find_pairs(self, points: NDArray[np.float64]) -> tuple[Indices, Indices, NDArray[np.float64]]:
         """Return the index of the point, the index of the reference and their squared distance, for each pair.
 
@@ -47,10 +58,8 @@ class NeighbourSearch:
         (array([0, 0]), array([1, 2]), array([0.25, 2.25]))
         """
         x, y = points.T
-        keys = (self._make_keys(points) + self._row_width * np.array([[-1.0], [0.0], [1.0]])).T.ravel()
-        begins = self._keys.searchsorted(keys - self._radius, side="left")
-        lengths = self._keys.searchsorted(keys + self._radius, side="right") - begins
-        point_indices = np.repeat(np.arange(len(keys)) // 3, lengths)
+        begins, lengths = self._find_ranges(points)
+        point_indices = np.repeat(np.arange(len(begins)) // 3, lengths)
         places = np.arange(len(point_indices)) + np.repeat(begins + lengths - np.cumsum(lengths), lengths)
         squares = (self._x[places] - x[point_indices]) ** 2 + (self._y[places] - y[point_indices]) ** 2
         is_near = squares <= self._radius**2

@@ -43,23 +43,20 @@ def find_amp_faults(
     nominal_noise_e
         Nominal read noise by amplifier name. An amplifier that is known to be noisy is compared with this value.
     """
-    names, rows = [], []
-    for detector, amps in detectors.items():
-        for name, amp in amps.items():
-            names.append(f"{detector} {name}")
-            rows.append([amp.get(metric) for metric in METRICS])
-    if not rows:
+    names = [f"{detector} {name}" for detector, amps in detectors.items() for name in amps]
+    if not names:
         return AmpFaults((), (), 0)
-    noise_e, level_e, n_jumps, jump_adu = np.array(rows, dtype=np.float64).T
+    values = [amp.get(metric) for amps in detectors.values() for amp in amps.values() for metric in METRICS]
+    noise_e, level_e, n_jumps, jump_adu = np.array(values, dtype=np.float64).reshape(-1, len(METRICS)).T
     dead = find_dead_amps(noise_e, level_e, usual_noise_e=usual_noise_e)
     expected_noise_e = np.maximum([(nominal_noise_e or {}).get(name, 0.0) for name in names], usual_noise_e)
     with np.errstate(invalid="ignore"):
         noisy = ~dead & (noise_e > NOISY_READ_NOISE_RATIO * expected_noise_e) & (noise_e > NOISY_READ_NOISE_E)
         jumping = ~dead & ~noisy & ((n_jumps >= MIN_BIAS_JUMPS) | (np.abs(jump_adu) > MIN_BIAS_JUMP_ADU))
-    name_array = np.array(names)
+    name_array = np.array(names, dtype=object)
     return AmpFaults(
         dead=tuple(name_array[dead].tolist()),
         noisy=tuple(name_array[noisy].tolist()),
         jumping=tuple(name_array[jumping].tolist()),
-        n_amps=len(rows),
+        n_amps=len(names),
     )

@@ -357,7 +357,8 @@ class StarComparison:
         centre = layout.centre_deg[indices]
         low, high = (centre.T[:, :, None] + sign * layout.reach_deg for sign in (-1, 1))
         x_deg, y_deg = field_deg.T.copy()
-        row, star = np.nonzero((x_deg > low[0]) & (x_deg < high[0]) & (y_deg > low[1]) & (y_deg < high[1]))
+        is_near = (x_deg > low[0]) & (x_deg < high[0]) & (y_deg > low[1]) & (y_deg < high[1])
+        row, star = np.divmod(np.flatnonzero(is_near), len(x_deg))  # `np.nonzero` is slow in two dimensions.
         width, height = layout.size_px[indices[row]].T
         dx, y = np.einsum("ni,nij->jn", field_deg[star] - centre[row], layout.to_pixels[indices[row]])
         y += height / 2
