@@ -7,7 +7,6 @@ the best levels that several exposures agree on, however many worse ones follow.
 """
 
 import math
-import statistics
 from collections import Counter
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
@@ -24,9 +23,11 @@ from payloads.verdict.estimators import (
     Baseline,
     find_best_lasting,
     find_clear_level,
+    find_median,
     find_sharp_level,
     list_measured,
     measure_scatter,
+    select_measured,
 )
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Features, StoredRecord, Units
 from payloads.verdict.features.units import find_factors
@@ -185,15 +186,20 @@ def summarise_night(records: Sequence[Features], configuration: tuple[str, str])
 def summarise_quantity(quantity: BaselineQuantity, table: ExposureTable, rows: Mask) -> Baseline | None:
     """Return the usual value and the scatter of a quantity in some rows of one night; None without any value."""
     spec = quantity.value
-    column, rows = spec.read(table), rows & (table.is_out_of_focus == 0) if spec.is_log_fwhm else rows
-    if len(values := list_measured(column[rows])) < MIN_BASELINE_EXPOSURES:
-        values = list_measured(column[rows & (table.has_doubtful_psf == 0)])  # No median could outvote a wrong one.
-    if not values:
-        return None
+    column = spec.read(table)
     if spec.is_log_fwhm:
-        usual = min(find_sharp_level(values), find_best_lasting(np.array(values), min_width=MIN_SEEING_RANGE))
-        values = [value for value in values if value <= usual + math.log(BAD_FWHM_RATIO)]
-        return Baseline(value=usual, scatter=measure_scatter(values, usual), n=len(values))
-    normal = [value for value in values if value <= spec.maximum]
-    values = normal if len(normal) >= MIN_BASELINE_EXPOSURES else values
-    return Baseline(value=statistics.median(values), scatter=measure_scatter(values), n=len(values))
+        rows = rows & (table.is_out_of_focus == 0)
+    values = select_measured(column[rows])
+    if len(values) < MIN_BASELINE_EXPOSURES:  # No median could outvote a wrong one.
+        values = select_measured(column[rows & (table.has_doubtful_psf == 0)])
+    if not values.size:
+        return None
+
+    if spec.is_log_fwhm:
+        usual = min(find_sharp_level(values), find_best_lasting(values, min_width=MIN_SEEING_RANGE))
+        values = values[values <= usual + math.log(BAD_FWHM_RATIO)]
+    else:
+        normal = values[values <= spec.maximum]
+        values = normal if len(normal) >= MIN_BASELINE_EXPOSURES else values
+        usual = find_median(values)
+    return Baseline(value=usual, scatter=measure_scatter(values, usual), n=len(values))

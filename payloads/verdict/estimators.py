@@ -3,10 +3,10 @@
 import math
 import statistics
 from bisect import bisect
+from functools import lru_cache
 from itertools import pairwise
 
 import numpy as np
-from numpy.lib.stride_tricks import sliding_window_view
 from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
@@ -38,10 +38,24 @@ class Baseline(StoredRecord):
     n: int = 0
 
 
+def select_measured(values: Array) -> Array:
+    """Return a copy of the values that are not NaN."""
+    return values[~np.isnan(values)]
+
+
 def list_measured(values: Array) -> list[float]:
     """Return the values that are not NaN."""
-    measured: list[float] = values[~np.isnan(values)].tolist()
+    measured: list[float] = select_measured(values).tolist()
     return measured
+
+
+def _sort_for_median(values: Array) -> float:
+    """Sort one or more values in place, and return their median. A verdict needs a hundred, and `np.median` is slow."""
+    values.sort()
+    middle, is_odd = divmod(len(values), 2)
+    if is_odd:
+        return values.item(middle)
+    return (values.item(middle - 1) + values.item(middle)) / 2
 
 
 def find_quantile(values: Array, fraction: float) -> float:
@@ -52,42 +66,49 @@ def find_quantile(values: Array, fraction: float) -> float:
     >>> [find_quantile(np.array([4.0, np.nan, 1.0, 2.0, 3.0]), fraction) for fraction in (0, 0.5, 1)]
     [1.0, 3.0, 4.0]
     """
-    ordered = sorted(list_measured(values))
-    if not ordered:
+    ordered = np.sort(select_measured(values))
+    if not ordered.size:
         return math.nan
     index = min(int(fraction * len(ordered)), len(ordered) - 1)
-    return ordered[index]
+    return ordered.item(index)
 
 
 def find_median(values: Array, *, n_last: int = 0, default: float = math.nan) -> float:
     """Return the median of all values, or of the last few; the default without any."""
-    measured = list_measured(values)
-    if not measured:
+    measured = select_measured(values)
+    if not measured.size:
         return default
-    return statistics.median(measured[-n_last:])
+    return _sort_for_median(measured[-n_last:])
 
 
-def measure_scatter(values: list[float], centre: float | None = None) -> float:
+def measure_scatter(values: Array, centre: float | None = None) -> float:
     """Return a robust standard deviation about a centre, by default the median; 0 for fewer than three values."""
     if len(values) < MIN_BASELINE_EXPOSURES:
         return 0.0
     if centre is None:
-        centre = statistics.median(values)
+        centre = find_median(values)
 
-    median_deviation = statistics.median([abs(value - centre) for value in values])
-    median_step = statistics.median([abs(after - before) for before, after in pairwise(values)])
+    median_deviation = _sort_for_median(np.abs(values - centre))
+    median_step = _sort_for_median(np.abs(values[1:] - values[:-1]))
     return MAD_TO_SIGMA * max(median_deviation, median_step)
 
 
-def measure_jitter(values: list[float]) -> float:
+def measure_jitter(values: Array) -> float:
     """Return the scatter of single values that remains without a slow drift, from the steps between them."""
-    steps = [after - before for before, after in pairwise(values)]
+    steps = values[1:] - values[:-1]
     if len(steps) < MIN_BASELINE_EXPOSURES:
         return 0.0
 
-    trend = statistics.median(steps)
-    step_scatter = MAD_TO_SIGMA * statistics.median([abs(step - trend) for step in steps])
+    trend = _sort_for_median(steps)
+    step_scatter = MAD_TO_SIGMA * _sort_for_median(np.abs(steps - trend))
     return step_scatter / math.sqrt(2.0)
+
+
+@lru_cache
+def _index_successive(n_values: int) -> NDArray[np.intp]:
+    """Return the indices of each run of `N_LASTING_EXPOSURES` values in a row of its own; one shorter run for fewer values."""
+    n_successive = min(N_LASTING_EXPOSURES, n_values)
+    return np.arange(n_values - n_successive + 1)[:, np.newaxis] + np.arange(n_successive)
 
 
 def find_best_lasting(values: Array, *, min_width: float = 0.0) -> float:
@@ -100,20 +121,22 @@ def find_best_lasting(values: Array, *, min_width: float = 0.0) -> float:
     >>> find_best_lasting(np.array([1.0, 1.0, 1.0, *[9.0] * 50])), find_best_lasting(np.linspace(1.0, 9.0, 801)) < 1.1
     (1.0, True)
     """
-    series = list_measured(values)
-    if not series:
+    series = select_measured(values)
+    if not series.size:
         return math.nan
 
-    n_successive = min(N_LASTING_EXPOSURES, len(series))
-    windows = sliding_window_view(series, n_successive)
-    running_median = np.sort(windows)[:, n_successive // 2]
+    windows = series[_index_successive(len(series))]
+    windows.sort()
+    running_median = windows[:, windows.shape[1] // 2]
 
     width = max(LASTING_WIDTH * measure_jitter(series), min_width)
     ceiling = float(running_median.min()) + width
-    return statistics.median_high([value for value in series if not value > ceiling])
+    series.sort()
+    n_agreeing = int(series.searchsorted(ceiling, side="right"))
+    return series.item(n_agreeing // 2)
 
 
-def find_sharp_level(log_fwhms: list[float]) -> float:
+def find_sharp_level(log_fwhms: Array) -> float:
     """Return the median of the exposures that are good by that very median.
 
     The search starts at the second sharpest exposure, and moves up. It stops below any gap in the distribution, so two
@@ -121,14 +144,14 @@ def find_sharp_level(log_fwhms: list[float]) -> float:
 
     Examples
     --------
-    >>> find_sharp_level([0.0, 0.1, *[0.8] * 100])
+    >>> find_sharp_level(np.array([0.0, 0.1, *[0.8] * 100]))
     0.1
     """
-    ordered = sorted(log_fwhms)
+    ordered: list[float] = np.sort(log_fwhms).tolist()
     usual = statistics.median_low(ordered[:3])
     while True:
         n_good = bisect(ordered, usual + math.log(MAX_GOOD_FWHM_RATIO))
-        median = statistics.median_low(ordered[:n_good])
+        median = ordered[(n_good - 1) // 2]
         if not median > usual:
             return usual
         usual = median
@@ -159,7 +182,7 @@ def find_clear_level(dimming_mag: Array, error_mag: Array, *, latest_mag: float 
     # Imprecise measurements are left out, because one may be far too bright. The accepted range grows with the noise.
     precise = dimming_mag[error_mag <= max(2.0 * typical_error, CLEAR_WIDTH_MAG / 2)]
     width = max(CLEAR_WIDTH_MAG, 3.0 * typical_error)
-    ordered = sorted(list_measured(precise))
+    ordered = list_measured(np.sort(precise))
 
     brightest = ordered[0]
     for brighter, fainter in pairwise(ordered[: MAX_BRIGHT_OUTLIERS + 1]):

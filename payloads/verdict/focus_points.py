@@ -1,8 +1,10 @@
 """Read what the features of exposures tell about the focus, in the form that `payloads.focus` uses."""
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import islice, pairwise, starmap
 
 from payloads.focus.points import FocuserUnit, FocusPoint
+from payloads.focus.recognition import MAX_EXPOSURES_PER_POSITION
 from payloads.verdict.features.models import ExposureSetup, Features
 from payloads.verdict.star_shapes import has_doubles, has_rings, has_trails
 from rapid.definitions.camera.purposes import Purpose
@@ -17,6 +19,41 @@ def _only_follows_elevation(own: ExposureSetup, previous: ExposureSetup) -> bool
     """Return whether a move leaves the focus as it is. Worsening seeing would otherwise look like a sweep."""
     move_mm = abs((own.focus_position_mm or 0.0) - (previous.focus_position_mm or 0.0))
     return own.has_hexapod and not own.is_defocused and move_mm < MAX_COMPENSATION_MM
+
+
+def _select_with_focuser(records: Iterable[Features], setup: ExposureSetup) -> Iterator[Features]:
+    """Yield the records that tell where the focuser of a setup's telescope was."""
+    optics = Optics.from_mode_name(setup.readout_mode)
+    for record in records:
+        own = record.setup
+        if own.focus_position_mm is None or own.is_deliberately_defocused or own.image_type == ImageType.CWFS:
+            continue
+        if own.purpose is Purpose.ALIGNMENT:  # A closed loop moves the focus too, but makes no sweep.
+            continue
+        if Optics.from_mode_name(own.readout_mode) == optics:  # Another telescope has another focuser.
+            yield record
+
+
+def _keeps_focus(previous: ExposureSetup, own: ExposureSetup) -> bool:
+    if previous.has_hexapod:
+        return _only_follows_elevation(own, previous)
+    return (own.focus_position_mm, own.focuser_unit) == (previous.focus_position_mm, previous.focuser_unit)
+
+
+def may_be_in_sweep(setup: ExposureSetup, earlier: Sequence[Features], later: Sequence[Features]) -> bool:
+    """Return whether an exposure is labelled as part of a sweep, or is near enough to a move of the focuser to be in one.
+
+    This reads only a few of the other exposures, which are oldest first. Finding the sweeps needs all of them.
+    """
+    if setup.image_type == ImageType.FOCUS:
+        return True
+
+    def list_nearest(records: Iterable[Features]) -> list[ExposureSetup]:
+        return [record.setup for record in islice(_select_with_focuser(records, setup), MAX_EXPOSURES_PER_POSITION)]
+
+    before = list_nearest(reversed(earlier))
+    nearby = [*reversed(before), setup, *list_nearest(later)]
+    return not all(starmap(_keeps_focus, pairwise(nearby)))
 
 
 def read_focuser_unit(setup: ExposureSetup) -> FocuserUnit:
@@ -34,22 +71,19 @@ def read_focus_points(records: Sequence[Features], setup: ExposureSetup | None =
     setup
         It gives the focuser's unit to records that have none; by default that of the last record.
     """
+    if not records:
+        return []
+    setup = setup or records[-1].setup
+
     points: list[FocusPoint] = []
     previous: ExposureSetup | None = None
     field = 0
-    optics = Optics.from_mode_name((setup or records[-1].setup).readout_mode) if records else None
-    for record in records:
+    for record in _select_with_focuser(records, setup):
         own = record.setup
-        if own.focus_position_mm is None or own.is_deliberately_defocused or own.image_type == ImageType.CWFS:
-            continue
-        if own.purpose is Purpose.ALIGNMENT:  # A closed loop moves the focus too, but makes no sweep.
-            continue
-        if Optics.from_mode_name(own.readout_mode) != optics:  # another telescope has another focuser
-            continue
         field += previous is not None and not own.has_same_pointing(previous)
         is_compensation = previous is not None and _only_follows_elevation(own, previous)
         previous, psf = own, None if has_trails(record) or has_doubles(record) else record.psf
-        _, unit_mm = own.focuser_unit or (setup or records[-1].setup).focuser_unit or ("mm", 1.0)
+        _, unit_mm = own.focuser_unit or setup.focuser_unit or ("mm", 1.0)
         points.append(
             FocusPoint(
                 exposure_id=record.exposure_id,

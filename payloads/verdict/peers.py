@@ -76,12 +76,13 @@ class Night:
 
     def __init__(self, features: Features, history: ExposureHistory) -> None:
         records = (*history.accepted, *history.same_field, *history.tonight, features)
-        self.table = ExposureTable({record.position: record for record in records}.values(), features.setup.units)
+        by_position = {record.position: record for record in records}
+        self.table = ExposureTable(by_position.values(), features.setup.units)
         self.earlier_nights = [night.in_units(features.setup.units) for night in history.nights]
         self.nights_in_setup = [
             night for night in self.earlier_nights if night.configuration == features.setup.configuration
         ]
-        self._positions = [record.position for record in self.table.records]
+        self._positions = sorted(by_position)
         self.index, self.accepted = self._positions.index(features.position), self._find_rows(history.accepted)
         self.features, self.has_lost_light = self.table.records[self.index], bool(self.table.has_lost_light[self.index])
         self.peers = self._find_peers(history)

@@ -184,8 +184,10 @@ class Requirements(FiniteFrozenModel):
         """
         best: dict[LimitedQuantity, tuple[Any, Requirement]] = {}
         for index, entry in enumerate(self.requirements):
+            if not entry.applies_to(purpose):
+                continue
             rank = entry.rank(index)
-            if entry.applies_to(purpose) and (entry.require not in best or rank > best[entry.require][0]):
+            if entry.require not in best or rank > best[entry.require][0]:
                 best[entry.require] = (rank, entry)
         chosen = {name: entry.for_pixel_size(purpose.pixel_arcsec) for name, (_, entry) in best.items()}
         for name, limit in (exposure_limits or {}).items():

@@ -77,6 +77,11 @@ def _read_row(record: Features) -> Array:
     return np.array([_to_float(read(record)) for read in _READERS])
 
 
+@cache_by_identity
+def _read_units(record: Features) -> Units:
+    return record.setup.units
+
+
 def _number(label: Hashable) -> int:
     """Return a number for a label, so that a column can show which rows have the same one."""
     return _NUMBERS.setdefault(label, next(_UNUSED_NUMBERS))
@@ -194,7 +199,10 @@ class ExposureTable:
 
     def __init__(self, records: Iterable[Features], units: Units | None = None) -> None:
         ordered = sorted(records, key=attrgetter("position"))
-        self._read([convert_features(record, units) for record in ordered] if units else ordered)
+        if units and set(map(_read_units, ordered)) != {units}:
+            ordered = [convert_features(record, units) for record in ordered]
+        self._read(ordered)
+
         is_starless = (self.n_stars + self.n_star_like + self.has_rings + self.has_trails) == 0
         is_lost = (
             self._find_dimmed() | self._find_remains(~is_starless) | (is_starless & (self.n_sources < FEW_SOURCES))

@@ -18,7 +18,7 @@ from payloads.verdict.estimators import (
     find_median,
     measure_jitter,
 )
-from payloads.verdict.focus_points import read_focus_points, read_focuser_unit
+from payloads.verdict.focus_points import may_be_in_sweep, read_focus_points, read_focuser_unit
 from payloads.verdict.peers import Night
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.star_shapes import is_out_of_focus
@@ -104,8 +104,12 @@ class FocusSignals:
         if setup.focus_position_mm is None or (setup.is_defocused and setup.focuser_unit is None):
             return None
 
-        has_hindsight = (peers.tonight & ~peers.earlier).any()
-        night = self._read_focus(peers.tonight.copy()) if has_hindsight else self._so_far
+        earlier = self._night.table.select(peers.tonight & peers.earlier)
+        later = self._night.table.select(peers.tonight & ~peers.earlier)
+        if not may_be_in_sweep(setup, earlier, later):
+            return None
+
+        night = self._read_focus(peers.tonight.copy()) if later else self._so_far
         return night.sweep_by_exposure.get(self._night.features.exposure_id)
 
     @property
@@ -146,5 +150,5 @@ def _is_gradual(progress: Array) -> bool:
     """Return whether a series rises smoothly from 0, the usual FWHM, towards 1, the present one."""
     n_on_the_way = int(np.count_nonzero((progress > 0.2) & (progress < 0.8)))
     ends_with_jump = find_median(progress, n_last=MIN_BASELINE_EXPOSURES) <= 0.5
-    is_smooth = MIN_DRIFT_TO_SCATTER * measure_jitter(progress.tolist()) <= 1.0
+    is_smooth = MIN_DRIFT_TO_SCATTER * measure_jitter(progress) <= 1.0
     return n_on_the_way >= MIN_DRIFT_EXPOSURES and is_smooth and not ends_with_jump

@@ -139,7 +139,7 @@ class UsualValues:
 
         values = [night.value for night in weighted]
         within_nights = math.sqrt(statistics.fmean([night.scatter**2 for night in weighted]))
-        scatter = math.hypot(measure_scatter(values), within_nights)
+        scatter = math.hypot(measure_scatter(np.array(values)), within_nights)
         return Baseline(value=statistics.median_low(values), scatter=scatter, n=sum(night.n for night in nights))
 
     def _list_recent_baselines(
