@@ -141,11 +141,8 @@ def judge_whole_night(
 def _find_unit_factors(
     results: ResultsStore, summaries: Sequence[ExposureSummary], camera: Camera
 ) -> dict[int, tuple[float, float]]:
-    measured = [summary for summary in summaries if summary.imported_from is None]
-    store = FeatureStore(results.engine)
     factors = {}
-    for summary in measured:
-        if record := store.get(summary):
-            setup = with_gain_of_camera(record, camera, summary.finished).setup
-            factors[summary.exposure] = find_factors(setup.units, find_present_units(setup, camera))
+    for summary, record in FeatureStore(results.engine).get_measured(summaries):
+        setup = with_gain_of_camera(record, camera, summary.finished).setup
+        factors[summary.exposure] = find_factors(setup.units, find_present_units(setup, camera))
     return {exposure_id: pair for exposure_id, pair in factors.items() if pair != (1.0, 1.0)}

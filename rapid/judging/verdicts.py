@@ -249,9 +249,8 @@ def judge_with_hindsight(
 def _judge_night(
     summaries: Sequence[ExposureSummary], series: SeriesJudge, camera: Camera | None
 ) -> Iterator[tuple[ExposureSummary, Verdict | None]]:
-    for summary in summaries:
-        stored = series.store.get(summary) if summary.imported_from is None else None
-        if camera and stored:
+    if camera:
+        for summary, stored in series.store.get_measured(summaries):
             converted = convert_to_camera(with_gain_of_camera(stored, camera, summary.finished), camera)
             if converted is not stored:
                 series.store.hold(summary, converted)

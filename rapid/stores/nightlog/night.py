@@ -95,9 +95,9 @@ def select_main_pipeline_summaries(summaries: Iterable[ExposureSummary]) -> list
 
 
 @lru_cache(maxsize=1024)
-def _intern_status(status: DetectorStatus) -> DetectorStatus:
-    """Return one shared object for equal statuses."""
-    return status
+def _intern_status(state: DetectorState, reason: str | None) -> DetectorStatus:
+    """Return one shared object for equal statuses. Its fields are much quicker to hash and compare than a status."""
+    return DetectorStatus(state=state, reason=reason)
 
 
 def compact_summary(summary: ExposureSummary) -> ExposureSummary:
@@ -106,7 +106,9 @@ def compact_summary(summary: ExposureSummary) -> ExposureSummary:
     Nearly all of the 205 detectors have the same status. Sharing one object between them takes a twentieth of the
     memory that separate objects would.
     """
-    shared_statuses = {detector: _intern_status(status) for detector, status in summary.detectors.items()}
+    shared_statuses = {
+        detector: _intern_status(status.state, status.reason) for detector, status in summary.detectors.items()
+    }
     return summary.model_copy(update={"detectors": shared_statuses, "provenance": None})
 
 

@@ -8,8 +8,9 @@ not grow with the length of a night or with the age of the installation.
 
 import math
 from bisect import bisect_left
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from functools import lru_cache
+from itertools import groupby, islice
 from operator import attrgetter
 from typing import Any
 
@@ -52,6 +53,8 @@ MAX_ACCEPTED = 200
 """Number of the newest exposures that observers have graded Good, among which a declared defocus is looked for."""
 MAX_OTHER_BASELINES = 20
 """Maximum number of baselines that are read from other configurations (filter and readout mode)."""
+N_IDS_PER_QUERY = 500
+"""Number of exposures that are read at once. Databases limit the number of a query's parameters."""
 MAX_PARSED_DOCUMENTS = 512
 """Number of documents of each kind that a process keeps parsed. Successive verdicts read nearly the same ones."""
 
@@ -263,6 +266,15 @@ class FeatureStore(SqlStore):
     def get(self, summary: ExposureSummary) -> Features | None:
         """Return the features of the summary's own exposure; None if there are none."""
         return next(iter(self._read_ids(summary, [summary.exposure])), None)
+
+    def get_measured(self, summaries: Iterable[ExposureSummary]) -> Iterator[tuple[ExposureSummary, Features]]:
+        """Yield the summaries that have features and were not imported, with the features. It needs few queries."""
+        measured = sorted((summary for summary in summaries if summary.imported_from is None), key=SeriesKey.of)
+        for series, group in groupby(measured, SeriesKey.of):
+            while page := list(islice(group, N_IDS_PER_QUERY)):
+                self._read_ids(page[0], [summary.exposure for summary in page])
+                known = self._records[series]
+                yield from ((summary, known[summary.exposure]) for summary in page if summary.exposure in known)
 
     def history(self, summary: ExposureSummary, features: Features, *, with_hindsight: bool = False) -> ExposureHistory:
         """Return the history of an exposure; ``with_hindsight`` also the later exposures of its night and field."""

@@ -258,12 +258,15 @@ class ExposureSummary(NoExtraFieldsModel):
     @property
     def finished(self) -> frozenset[int]:
         """The detectors that have a result."""
-        return frozenset(number for number, status in self.detectors.items() if status.state is DetectorState.FINISHED)
+        return self._select_detectors(DetectorState.FINISHED)
 
     @property
     def not_arrived(self) -> frozenset[int]:
         """The detectors whose raws have not arrived."""
-        return frozenset(number for number, status in self.detectors.items() if status.state is DetectorState.WAITING)
+        return self._select_detectors(DetectorState.WAITING)
+
+    def _select_detectors(self, state: DetectorState) -> frozenset[int]:
+        return frozenset(number for number, status in self.detectors.items() if status.state is state)
 
     @property
     def is_sky(self) -> bool:

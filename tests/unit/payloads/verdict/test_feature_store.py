@@ -41,6 +41,18 @@ def add_result_and_judge(results, summary, result):
     results.put_summary(summary)
 
 
+def test_features_that_are_read_in_pages_go_to_the_summaries_of_their_own_pipeline(results, monkeypatch):
+    monkeypatch.setattr(stored, "N_IDS_PER_QUERY", 2)
+    store = stored.FeatureStore(results.engine)
+    records = [make_features(index) for index in range(5)]
+    last = store_features(store, records)
+    summaries = [make_summary(seq_num, day_obs=last.day_obs) for seq_num in range(1, 7)]
+    of_other_pipeline = last.model_copy(update={"pipeline": "guider"})
+
+    found = store.get_measured([*summaries[:3], of_other_pipeline, *summaries[3:]])
+    assert list(found) == list(zip(summaries[:5], records, strict=True))
+
+
 def test_the_history_has_the_records_and_the_baselines_of_their_nights(results):
     store = stored.FeatureStore(results.engine)
     records = [make_features(index, night=night, fwhm=2.5 + 0.1 * index) for night in range(3) for index in range(6)]
