@@ -46,18 +46,19 @@ class JobCosts(FrozenModel):
 
 BUILT_IN_COSTS = {
     "quicklook": JobCosts(
-        core_s=0.209,
+        core_s=0.46,
         spread=0.15,
         fixed_s=0.039,
         head_s=0.009,  # this and the next are from bench/bench_summit_delay.py
-        gather_s=0.55,
+        gather_s=0.3,
         memory_gb=0.65,
-        source="bench/bench_calibs.py, 4k x 4k CCDs with calibs",
+        source="bench/bench_focal_plane.py, 4k x 4k CCDs with calibs",
     ),
-    # 5.9 s for the summit's ISR, and 3.1 s of our own fit for each CCD. The fit of ts_wep has not been measured.
-    "wavefront": JobCosts(core_s=9.0, memory_gb=5.0, source="the summit's ISR and our fit"),
+    # 11 s for the summit's ISR (bench/bench_stack.py), and 1.4 s for each raw with our own fit
+    # (bench/bench_active_optics.py). The fit of ts_wep has not been measured.
+    "wavefront": JobCosts(core_s=12.4, memory_gb=5.0, source="the summit's ISR and our fit"),
 }
-"""Measured with ``bench_calibs.py``, ``bench_stack.py`` and ``bench_active_optics.py`` in ``bench``; other machines differ."""
+"""The costs on the machine of the manual's benchmarks; other machines differ."""
 
 N_EXPOSURES = 20
 """Number of recent exposures whose jobs are measured."""
