@@ -1,7 +1,7 @@
 """Measure how soon a small camera gets its first verdict, with `rapid judge` and with `rapid up`.
 
-    python bench/bench_first_verdict.py judge up --beside 780951ec
-    python bench/bench_first_verdict.py compile --beside 780951ec
+    python bench/bench_first_verdict.py judge up --beside COMMIT
+    python bench/bench_first_verdict.py compile --beside COMMIT
 
 ``judge`` grades one frame of 1 Mpx, and ``compile`` does so without any compiled kernel. ``up`` starts on a folder with that
 frame, and ends when the display has its verdict. Its memory is measured after the plots are drawn: PSS counts a page that

@@ -1,6 +1,6 @@
 """Measure what it costs to open a long night, to type grades, and to override one grade in a season.
 
-    python bench/bench_settling.py --commit 780951ec
+    python bench/bench_settling.py [--commit COMMIT]
 
 The visits are imported from a table. Times are CPU times, without the start of a process. Linux only.
 """

@@ -1,6 +1,6 @@
 """Measure the delay from LSSTCam's last raw to its final verdict on the display, with one worker for each CCD.
 
-    python bench/bench_summit_delay.py [--ccd-s 0.37] [--ccds 189] [--exposures 5] [--arrival-s 2 0] [--beside 780951ec]
+    python bench/bench_summit_delay.py [--ccd-s SECONDS] [--ccds 189] [--exposures 5] [--arrival-s 2 0] [--beside COMMIT]
 
 Head, Valkey, gather and display are real, as are the watched folder, SQLite and the folder of products. The workers are
 stand-ins in this process: each claims a job, stores a recorded result, and completes the job when the time of one CCD has
@@ -37,7 +37,7 @@ import psutil
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from earlier_commit import list_versions
-from sky_raws import CAMERA_NAME, SharedPixelRaws, make_science_block, plan_exposures
+from sky_raws import CAMERA_NAME, SharedPixelRaws, add_noise, make_science_block, plan_exposures
 from slow_bucket import BUCKET, make_notification, serve_bucket
 from whole_system import wait_until_idle
 
@@ -54,6 +54,7 @@ from rapid.system.supervisor import Supervisor
 from rapid.worker.child import write_binned_fits, write_table_json
 from rapid.worker.run import PipelineRunner, RawInput
 from replay.simulated.fits_writer import raw_bytes
+from replay.simulated.job_costs import BUILT_IN_COSTS
 from replay.simulated.night import expected_sensors, primary_header
 from replay.simulated.plan import PlannedExposure
 
@@ -62,27 +63,12 @@ N_RAW_ROWS = 16
 END_CARD = b"END".ljust(80)
 FURTHER_CARDS = "".join(card(f"KEY{number}", number / 7) for number in range(3 * 36)).encode()
 """Three blocks of cards, which make each simulated header as long as the camera's."""
-NOISE = 0.005
-"""Relative scatter of the metrics, and scatter of the stars' magnitudes."""
 TIMEOUT_S = 600.0
 ROLES = ("head", "valkey", "gather", "display")
 STAGES = ("last raw", "last job claimed", "last result", "verdict published", "verdict displayed", "mosaic displayed")
 
 Timeline = dict[str, list[float]]
 """For each stage, its time and the CPU times of `ROLES` and of the stand-ins [s]."""
-
-
-def add_noise(result: DetectorResult, rng: np.random.Generator) -> dict[str, object]:
-    """Return a result's metrics and areas with noise. The verdict would reject an exact repetition as a readout failure."""
-    metrics = {
-        name: value * rng.normal(1.0, NOISE) if isinstance(value, float) and value != 1.0 else value
-        for name, value in result.metrics.items()
-    }
-    magnitudes = {
-        name: [value and round(rng.normal(value, NOISE), 3) for value in result.areas[name]]
-        for name in ("star_mag", "star_core_mag")
-    }
-    return {"metrics": metrics, "areas": result.areas | magnitudes}
 
 
 class Recording:
@@ -278,6 +264,12 @@ def print_timelines(title: str, timelines: list[Timeline], ccd_s: float) -> None
     for stage in STAGES:
         medians = np.median([timeline[stage] for timeline in timelines], axis=0)
         print(f"{stage:18}", *(f"{value:9.2f}" for value in medians))
+    gathers = [np.subtract(timeline["verdict published"], timeline["last result"]) for timeline in timelines]
+    delay_s, *cpu_s = np.median(gathers, axis=0)
+    print(
+        f"from the last result to the verdict: {delay_s:.2f} s, {cpu_s[ROLES.index('gather')]:.2f} core-s of the gather"
+    )
+
     ratios = [timeline["verdict displayed"][0] / ccd_s for timeline in timelines]
     print(f"{np.median(ratios):.1f} times one CCD ({min(ratios):.1f} to {max(ratios):.1f})", flush=True)
 
@@ -285,7 +277,7 @@ def print_timelines(title: str, timelines: list[Timeline], ccd_s: float) -> None
 def main() -> None:
     """Measure and print."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--ccd-s", type=float, default=0.37, help="time of one CCD, as bench_calibs.py measures it")
+    parser.add_argument("--ccd-s", type=float, default=BUILT_IN_COSTS["quicklook"].core_s, help="time of one CCD")
     parser.add_argument("--ccds", type=int, default=189, help="number of CCDs, and of workers")
     parser.add_argument("--exposures", type=int, default=5, help="number of exposures for each arrival time")
     parser.add_argument("--arrival-s", type=float, nargs="+", default=[2.0, 0.0], help="time from first to last raw")

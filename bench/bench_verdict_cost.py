@@ -1,6 +1,6 @@
 """Measure the CPU time of the verdict on one CCD, as a night and a season grow, beside an earlier commit.
 
-    python bench/bench_verdict_cost.py --beside 780951ec
+    python bench/bench_verdict_cost.py [--beside COMMIT]
 
 The time is that of `judge_summary`, which reads the history from SQLite, judges, and stores the features. The camera
 stays on one field, and one exposure in ten is behind a cloud. Unless ``--catalogue`` gives the exposures a transparency,

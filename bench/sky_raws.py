@@ -4,8 +4,11 @@ import os
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+import numpy as np
+
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.camera.store import load_camera
+from rapid.stores.results.models import DetectorResult
 from replay.simulated.fits_writer import header, raw_bytes
 from replay.simulated.night import primary_header
 from replay.simulated.plan import NightPlan, PlannedExposure
@@ -15,6 +18,8 @@ CAMERA_NAME = os.environ.get("BENCH_CAMERA", "LSSTCam")
 """The camera. ``BENCH_CAMERA=TestCam205`` gives small CCDs, for a quick check that a benchmark works."""
 DAY_OBS = 20261120
 FILTER = "r_57"
+NOISE = 0.005
+"""Relative scatter of the metrics, and scatter of the stars' magnitudes."""
 
 
 def make_science_block(n: int) -> dict[str, Any]:
@@ -59,6 +64,19 @@ def render_sky(detector_id: int, *, stars_per_detector: int):
     detector = camera.by_id[detector_id]
     stack, stars = Renderer(camera, 1).render(exposure, detector)
     return raw_bytes(primary_header(exposure, camera, detector), stack, detector), stars
+
+
+def add_noise(result: DetectorResult, rng: np.random.Generator) -> dict[str, object]:
+    """Return a result's metrics and areas with noise. The verdict would reject an exact repetition as a readout failure."""
+    metrics = {
+        name: value * rng.normal(1.0, NOISE) if isinstance(value, float) and value != 1.0 else value
+        for name, value in result.metrics.items()
+    }
+    magnitudes = {
+        name: [value and round(rng.normal(value, NOISE), 3) for value in result.areas[name]]
+        for name in ("star_mag", "star_core_mag")
+    }
+    return {"metrics": metrics, "areas": result.areas | magnitudes}
 
 
 class SharedPixelRaws:

@@ -6,7 +6,7 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager
+from contextlib import chdir, closing, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from threading import Event as ThreadEvent
@@ -63,11 +63,12 @@ class Timing:
 
 
 def stage_exposure(folder: Path, raws: SharedPixelRaws, planned: PlannedExposure) -> StagedExposure:
-    """Write the raws of an exposure into a folder."""
+    """Write the raws of an exposure into a folder, unless it has them."""
     paths = []
     for number in planned.detectors:
         paths.append(folder / Path(raw_key(CAMERA_NAME, planned.obs_id, raws.camera.by_id[number].name)).name)
-        paths[-1].write_bytes(raws.make_raw(planned, number))
+        if not paths[-1].exists():
+            paths[-1].write_bytes(raws.make_raw(planned, number))
     return StagedExposure(planned, paths)
 
 
@@ -169,11 +170,13 @@ class System:
 def start_system(folder: Path, *, n_workers: int, calibs: Path | None = None) -> Iterator[System]:
     """Start a new installation in a folder, and wait for its workers. No kernel is left to compile."""
     compile_all_kernels(report=lambda _text: None)
+    folder = folder.resolve()
     raws = folder / "raws"
     raws.mkdir(parents=True)
     settings = make_settings(camera=CAMERA_NAME, raws=str(raws), data=folder / "data", calibs_path=calibs, port=0)
     supervisor = Supervisor(settings, n_workers=n_workers)
-    supervisor.start()
+    with chdir(folder):  # so that the roles find the source through PYTHONPATH
+        supervisor.start()
     try:
         with (
             JobQueue(supervisor.redis_url, CAMERA_NAME) as job_queue,

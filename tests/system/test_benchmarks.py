@@ -47,6 +47,7 @@ TINY_RUNS = {
     "first_verdict": TinyRun("judge up --runs 1", is_forked=False),
     "focal_plane": TinyRun("--ccds 1 --workers 1 --distinct 1 --stars 30 --sample 1 --rows 1", PEERS, n_roles=5),
     "growth": TinyRun("--nights 2 --exposures 10 --raws 10 --without-postgresql"),
+    "hindsight": TinyRun("--visits 3 --distinct 1", is_forked=False),
     "import": TinyRun("--visits 20"),
     "ingest": TinyRun("2 1 1", needs="lsst"),
     "isr": TinyRun("--repeats 1", needs=PEERS),
