@@ -71,6 +71,11 @@ def test_each_figure_of_the_readme_is_in_the_section_of_the_benchmarks_that_it_l
         assert find_numbers(result) - find_numbers(text_by_anchor[anchor]) == set(), row
 
 
+def test_the_index_of_the_benchmarks_names_each_of_them():
+    named = re.findall(r"^\| `(bench_\w+\.py)`", (ROOT / "bench/README.md").read_text(encoding="utf-8"), re.MULTILINE)
+    assert sorted(named) == sorted(path.name for path in (ROOT / "bench").glob("bench_*.py"))
+
+
 def test_the_architecture_names_folders_that_exist():
     paths = re.findall(r"`((?:rapid|payloads|replay|k8s)/[\w/.]*)`", TEXT_BY_PAGE[DOCS / "explanation/architecture.md"])
     assert len(paths) > 50
