@@ -3,7 +3,6 @@
 import math
 import statistics
 from collections.abc import Callable
-from functools import cache
 from itertools import chain, islice
 from typing import NamedTuple
 
@@ -71,9 +70,10 @@ class UsualValues:
         self._rows_tonight = {key: rows for key, rows in valid_rows.items() if rows.any()}
         self._configurations = {other.configuration for other in night.earlier_nights} | self._rows_tonight.keys()
 
-        self.long_term = cache(self._learn_long_term)
-        self.tonight = cache(self._summarise_tonight)
-        self._combined = cache(self._combine_selected)
+        # Cached bound methods would be a reference cycle, and leave each verdict's table to the garbage collector.
+        self._tonight: dict[BaselineQuantity, Baseline | None] = {}
+        self._long_term: dict[BaselineQuantity, Baseline | None] = {}
+        self._combined: dict[tuple[BaselineQuantity, frozenset[tuple[str, str]]], Baseline | None] = {}
 
     def deviation(self, quantity: BaselineQuantity, *, error: float = 0.0) -> Deviation:
         """Return how a quantity differs from this night's baseline, or for its first exposures from the long-term one."""
@@ -92,11 +92,19 @@ class UsualValues:
         """Return how a value differs from a usual one."""
         return Deviation(value, usual, error, self._thresholds.is_significant(value - usual, error))
 
-    def _summarise_tonight(self, quantity: BaselineQuantity) -> Baseline | None:
-        return summarise_quantity(quantity, self._night.table, self._night.peers.comparable)
+    def tonight(self, quantity: BaselineQuantity) -> Baseline | None:
+        """Return the baseline from this night's other exposures with the same setup; None without measurements."""
+        if quantity not in self._tonight:
+            self._tonight[quantity] = summarise_quantity(quantity, self._night.table, self._night.peers.comparable)
+        return self._tonight[quantity]
+
+    def long_term(self, quantity: BaselineQuantity) -> Baseline | None:
+        """Return the baseline from this night and the recent nights together; None without measurements or a prior."""
+        if quantity not in self._long_term:
+            self._long_term[quantity] = self._learn_long_term(quantity)
+        return self._long_term[quantity]
 
     def _learn_long_term(self, quantity: BaselineQuantity) -> Baseline | None:
-        """Return the baseline from this night and the recent nights together; None without measurements or a prior."""
         spec = quantity.value
         setup = self._night.features.setup
         own = self._combine_nights(quantity, lambda configuration: configuration == setup.configuration)
@@ -126,7 +134,10 @@ class UsualValues:
     def _combine_nights(
         self, quantity: BaselineQuantity, is_selected: Callable[[tuple[str, str]], bool]
     ) -> Baseline | None:
-        return self._combined(quantity, frozenset(filter(is_selected, self._configurations)))
+        selected = frozenset(filter(is_selected, self._configurations))
+        if (quantity, selected) not in self._combined:
+            self._combined[quantity, selected] = self._combine_selected(quantity, selected)
+        return self._combined[quantity, selected]
 
     def _combine_selected(self, quantity: BaselineQuantity, selected: frozenset[tuple[str, str]]) -> Baseline | None:
         """Return the weighted median over this night and the recent ones. No night counts more than `MAX_NIGHT_WEIGHT`."""
