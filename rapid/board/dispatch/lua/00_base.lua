@@ -219,10 +219,17 @@ local function has_deferred_detectors(c, batch)
   return false
 end
 
+-- Whether a detector has ended, with or without a result, since the summary with these counts. The finished set only grows,
+-- so its size shows a change. n_reasons is nil if the summary is from an earlier release, or from before a loss of the data.
+local function has_new_outcomes(c, batch, n_finished, n_reasons)
+  return redis.call('SCARD', c.P .. 'finished:' .. batch) ~= n_finished
+    or (n_reasons ~= nil and redis.call('HLEN', c.P .. 'reasons:' .. batch) > n_reasons)
+end
+
 -- Set the gather timer of a batch after any change of its sets of detectors.
 local function schedule_gather(c, batch)
   local f = redis.call('HMGET', c.P .. 'batch:' .. batch, 'gathering', 'version', 'gathered_n', 'first_ms', 'gather_ms',
-    'regather_ms', 'deadline_ms', 'final', 'regather_at', 'gathered_open', 'awaits_raws')
+    'regather_ms', 'deadline_ms', 'final', 'regather_at', 'gathered_open', 'awaits_raws', 'gathered_reasons')
   if not f[2] or f[1] == '1' then
     return -- unknown batch, or a gather is running, which sets the timer at its end
   end
@@ -235,10 +242,9 @@ local function schedule_gather(c, batch)
     else
       gather_at(c, batch, f[7])
     end
-  elseif redis.call('SCARD', c.P .. 'finished:' .. batch) ~= tonumber(f[3]) or (complete and f[10] == '1') or f[11] == '1' then
-    -- The finished set only grows, so its size shows whether it has changed since the last summary. A new summary is also
-    -- needed if the last detectors ended without a result, because calibration builds and requests wait for that. The same
-    -- applies if the last summary was waiting for late raws that never came.
+  elseif has_new_outcomes(c, batch, tonumber(f[3]), tonumber(f[12] or '')) or (complete and f[10] == '1') or f[11] == '1' then
+    -- A new summary is also needed if the batch has become complete in any other way, because calibration builds and requests
+    -- wait for that. The same applies if the last summary was waiting for late raws that never came.
     if complete and not has_deferred_detectors(c, batch) then
       gather_at(c, batch, c.now)
     else

@@ -84,7 +84,7 @@ register_freeing('rapid_v1_complete_gather', function(keys, args)
   clear_timer(c, 'G' .. batch)
   redis.call('HSET', key, 'gathering', 0, 'gather_done', args[2], 'gathered_n', redis.call('HGET', key, 'gather_n'),
     'gathered_open', redis.call('HGET', key, 'gather_open') or 0, 'gather_failures', 0, 'gather_away', 0,
-    'awaits_raws', args[4] or 0)
+    'gathered_reasons', redis.call('HGET', key, 'gather_reasons') or '', 'awaits_raws', args[4] or 0)
   redis.call('HDEL', key, 'regather_at')
   local version = redis.call('HINCRBY', key, 'version', 1)
   count(c, 'gathers')

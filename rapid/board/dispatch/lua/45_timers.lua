@@ -201,7 +201,8 @@ register_freeing('rapid_v1_claim_gather', function(keys, args)
   set_timer(c, 'G' .. best, c.now + lease_time(c, args[2]))
   local key = P .. 'batch:' .. best
   redis.call('HSET', key, 'gathering', 1, 'gather_token', token, 'gather_n', redis.call('SCARD', P .. 'finished:' .. best),
-    'gather_open', math.min(redis.call('SCARD', P .. 'unsettled:' .. best), 1))
+    'gather_open', math.min(redis.call('SCARD', P .. 'unsettled:' .. best), 1),
+    'gather_reasons', redis.call('HLEN', P .. 'reasons:' .. best))
   local state = read_batch_state(c, best)
   local reason = 'timeout'
   if state[2][7] ~= '0' then

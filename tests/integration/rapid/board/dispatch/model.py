@@ -3,6 +3,7 @@
 Times are in seconds. Milliseconds on the real clock never matter, because all timeouts differ by whole seconds.
 """
 
+import math
 from dataclasses import dataclass, field
 
 LEASE_S = 10
@@ -28,6 +29,15 @@ class Slot:
     is_delivered: bool = False
 
 
+@dataclass(frozen=True)
+class Progress:
+    """The state of a batch that a summary reports. After a loss of the data, only the finished detectors are known."""
+
+    finished: frozenset[int] = frozenset()
+    n_without_result: float = math.inf
+    is_complete: bool = True
+
+
 @dataclass
 class Batch:
     """One posted exposure."""
@@ -38,8 +48,8 @@ class Batch:
     last_queued_at: float = 0
     slots: dict[int, Slot] = field(default_factory=dict)
     version: int = 0
-    gathered: frozenset[int] = frozenset()
-    gathering: tuple[int, float, frozenset[int]] | None = None
+    gathered: Progress = field(default_factory=Progress)
+    gathering: tuple[int, float, Progress] | None = None
     first: float | None = None
     regather: float | None = None
 
@@ -50,6 +60,19 @@ class Batch:
     @property
     def is_complete(self) -> bool:
         return all(slot.state in {"finished", "failed", "excluded", "superseded"} for slot in self.slots.values())
+
+    @property
+    def progress(self) -> Progress:
+        n_without_result = sum(slot.state in {"failed", "excluded", "superseded"} for slot in self.slots.values())
+        return Progress(self.finished, n_without_result, self.is_complete)
+
+    @property
+    def is_summary_outdated(self) -> bool:
+        return (
+            self.finished != self.gathered.finished
+            or self.progress.n_without_result > self.gathered.n_without_result
+            or (self.is_complete and not self.gathered.is_complete)
+        )
 
 
 class Model:
@@ -150,7 +173,7 @@ class Model:
         self.count_change(batch)
 
     def count_change(self, batch: Batch) -> None:
-        if batch.gathering or not batch.version or batch.finished == batch.gathered:
+        if batch.gathering or not batch.version or not batch.is_summary_outdated:
             return
         if batch.regather is None:
             due = (self.now if batch.first is None else batch.first) + REGATHER_S
@@ -162,7 +185,7 @@ class Model:
         if batch.version == 0:
             first = DEADLINE_S * 2 if batch.first is None else batch.first - batch.posted + GATHER_S
             return batch.is_complete or self.now - batch.posted >= min(first, DEADLINE_S)
-        if batch.finished == batch.gathered:
+        if not batch.is_summary_outdated:
             return False
         awaits_more = any(slot.state == "superseded" for slot in batch.slots.values())
         return (batch.is_complete and not awaits_more) or (batch.regather is not None and self.now >= batch.regather)

@@ -127,6 +127,32 @@ def test_a_failure_after_a_partial_summary_is_reported_in_the_next_one(board: Jo
     assert gather(board) is None
 
 
+@pytest.mark.parametrize("fails_during_gather", [False, True])
+@pytest.mark.parametrize(
+    ("expected", "is_final"), [([0, 1, 2], True), ([0, 1], False)], ids=["a raw never comes", "the set stays unknown"]
+)
+def test_a_failure_after_the_last_summary_is_reported_although_the_batch_never_completes(
+    board: JobQueue, expected: list[int], is_final: bool, fails_during_gather: bool
+) -> None:
+    board.post(make_spec(1, expected, arrived=[0, 1], is_expected_final=is_final))
+    finish_one(board)
+    board.advance_clock(50_000)
+    last = gather(board)
+    if fails_during_gather:
+        bad = fail_one(board)
+        board.complete_gather(last)
+    else:
+        board.complete_gather(last)
+        bad = fail_one(board)
+
+    board.advance_clock(45_000)
+    due = gather(board)
+    assert (due.reason, due.detectors[bad].state) == (GatherReason.REGATHER, DetectorState.FAILED)
+    board.complete_gather(due)
+    board.advance_clock(100_000)
+    assert gather(board) is None
+
+
 def test_a_second_failure_of_a_retried_detector_causes_no_new_summary(board: JobQueue) -> None:
     board.post(make_spec(1, [0, 1]))
     bad = fail_one(board)

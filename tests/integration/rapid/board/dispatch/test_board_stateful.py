@@ -29,6 +29,7 @@ from tests.integration.rapid.board.dispatch.model import (
     NEWEST_EXPOSURE_TTL_S,
     Batch,
     Model,
+    Progress,
     Slot,
 )
 from tests.support.valkey import flush
@@ -298,7 +299,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
             assert gather.expected == frozenset(batch.slots)
             assert gather.version == batch.version + 1
             until = self.model.now + GATHER_LEASE_S
-            batch.gathering = (gather.token, until, batch.finished)
+            batch.gathering = (gather.token, until, batch.progress)
             self.gathers.append(gather)
 
         @precondition(lambda self: self.gathers)
@@ -357,12 +358,12 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
                         arrived=sorted(arrived),
                         finished=finished,
                         version=batch.version,
-                        summary_finished=len(batch.gathered),
+                        summary_finished=len(batch.gathered.finished),
                     )
                 )
                 if seq_num >= self.model.newest[0]:
                     self.model.newest = (seq_num, NEWEST_EXPOSURE_TTL_S)
-                new = Batch(seq_num, 0, 0, version=batch.version, gathered=batch.gathered)
+                new = Batch(seq_num, 0, 0, version=batch.version, gathered=Progress(batch.gathered.finished))
                 new.slots = {d: Slot("finished" if d in finished else "waiting") for d in batch.slots}
                 new.first = 0 if finished else None
                 self.model.batches[seq_num] = new
