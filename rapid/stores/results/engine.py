@@ -134,6 +134,9 @@ def _route_to_pooler(parameters: dict[str, Any], pooler: str) -> dict[str, Any]:
 
 
 def _configure_sqlite(connection: Any, _record: Any) -> None:
+    # SQLite does not notice damage inside a text. By default, one invalid byte would fail every query that meets its row,
+    # as in an outage. Once it is replaced, the reader finds that one document damaged, and goes on with the others.
+    connection.text_factory = lambda data: data.decode(errors="replace")
     cursor = connection.cursor()
     for pragma in (f"busy_timeout={int(BUSY_TIMEOUT_S * 1000)}", "journal_mode=WAL", "synchronous=NORMAL"):
         cursor.execute(f"PRAGMA {pragma}")

@@ -355,7 +355,7 @@ class FeatureStore(SqlStore):
             try:
                 records[exposure] = _parse_features(document, dark_skies)
             except ValidationError:
-                log.exception("The stored features of an exposure are damaged and are ignored", exposure_id=exposure)
+                log.error("The stored features of an exposure are damaged and are ignored", exposure_id=exposure)
         return records
 
     def _renew(self, summary: ExposureSummary, night: NightBaselines) -> NightBaselines:
@@ -388,7 +388,7 @@ class FeatureStore(SqlStore):
             try:
                 nights.append(self._renew(summary, _parse_baselines(document, dark_skies)))
             except ValidationError:
-                log.exception("The stored baselines of a night are damaged and are ignored", day_obs=day_obs)
+                log.error("The stored baselines of a night are damaged and are ignored", day_obs=day_obs)
         # A night of which everything is ignored is no earlier night.
         learned = (night for night in nights if night.quantities or not night.ignored)
         self._baselines[key] = sorted(learned, key=attrgetter("clock_epoch", "day_obs"))

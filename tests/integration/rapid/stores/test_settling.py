@@ -377,6 +377,18 @@ def test_a_damaged_page_in_an_earlier_night_of_the_field_does_not_stop_tonight(l
     assert [exposure.grade for exposure in read_exposures(local, [SECOND])] == [Judgement.BAD]
 
 
+@pytest.mark.parametrize("table", ["exposure_summary", "detector_result", "exposure_features", "night_baselines"])
+def test_bytes_that_are_no_text_in_an_earlier_night_of_the_field_do_not_stop_tonight(local, products, table):
+    expose(local, FIRST, 1)
+    with local.engine.begin() as connection:
+        connection.execute(sa.text(f"UPDATE {table} SET document = CAST(x'fffe80' AS TEXT)"))  # noqa: S608 - a constant
+
+    expose(local, SECOND, 1)
+    list(Settler(local, products, load_camera(CAMERA)).settle([SECOND]))
+    assert SECOND not in local.due_nights(CAMERA)
+    assert [exposure.grade for exposure in read_exposures(local, [SECOND])] == [Judgement.GOOD]
+
+
 def test_a_command_on_read_only_data_settles_a_copy(local, tmp_path):
     expose_backlog(local)
     kept = run_keep(tmp_path, RAPID_RESULTS_URL=f"sqlite:///file:{local.engine.url.database}?mode=ro&uri=true")
