@@ -3,7 +3,7 @@
 import inspect
 import json
 from collections.abc import Iterator
-from typing import get_args
+from typing import Literal, get_args, get_origin
 
 from pydantic import BaseModel
 from pydantic.fields import FieldInfo
@@ -69,8 +69,9 @@ def _describe(model: Model, described: set[Model], *, keys: list[str]) -> Iterat
         return
     described.add(model)
     fields = {name: field for name, field in model.model_fields.items() if not field.exclude}
-    kind = fields.pop("kind", None)
-    title = f"`kind: {get_args(kind.annotation)[0]}`" if kind else ", ".join(map(format_code, keys))
+    title = ", ".join(map(format_code, keys))
+    if "kind" in fields and get_origin(fields["kind"].annotation) is Literal:  # It selects this model among others.
+        title = f"`kind: {get_args(fields.pop('kind').annotation)[0]}`"
     yield title and f"### {title}"
     yield format_text(inspect.cleandoc(model.__doc__ or "").partition("\n\n")[0])
     keys_by_model: dict[Model, list[str]] = {}

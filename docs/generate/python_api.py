@@ -26,6 +26,9 @@ PACKAGES = ("rapid", "payloads", "replay")
 LIST_SECTIONS = {"Parameters", "Other Parameters", "Attributes", "Returns", "Yields", "Raises"}
 """The sections of a docstring that consist of names with indented descriptions."""
 
+INTERNAL_MEMBERS = {"has_added_fields"}
+"""Members that public classes inherit, but that serve only the code that stores them."""
+
 MAX_LINE_LENGTH = 100
 
 FunctionNode = ast.FunctionDef | ast.AsyncFunctionDef
@@ -124,7 +127,7 @@ def _describe_class(name: str, cls: type) -> Iterator[str]:
     yield from _format_docstring(ast.get_docstring(nodes[cls]))
     yield _format_fields(cls, annotations)
     for method, node in methods.items():
-        if method.startswith(("_", "model_")):
+        if method.startswith(("_", "model_")) or method in INTERNAL_MEMBERS:
             continue
         member = inspect.getattr_static(cls, method)
         yield f"#### `{name}.{method}`"

@@ -10,7 +10,7 @@ import pytest
 import yaml
 from docs.generate import COMMAND, REFERENCE, SECTIONS, render_page
 from docs.generate.markdown import format_table, format_text
-from docs.generate.python_api import PACKAGES, list_public_modules
+from docs.generate.python_api import INTERNAL_MEMBERS, PACKAGES, list_public_modules
 
 import rapid
 from rapid.alerts.site_file import load_alerts
@@ -65,6 +65,7 @@ def test_the_python_reference_has_every_public_method():
         for name, cls in members
         if inspect.isclass(cls)
         for owner, method in list_methods(cls)
+        if method not in INTERNAL_MEMBERS
     }
     assert is_described["Request.wait"]
     assert [name for name, is_there in is_described.items() if not is_there] == []
