@@ -32,8 +32,7 @@ def test_the_index_lists_every_page():
 
 
 def find_history(text: str) -> list[str]:
-    """Return the commit hashes and issue numbers in a text, outside the table of stored formats and commands."""
-    text = re.sub(r"^\| Format \| Location .*\n(\|.*\n)+", "", text, flags=re.MULTILINE)
+    """Return the commit hashes and issue numbers in a text, outside commands."""
     text = re.sub(r"--beside \w+", "", text)  # the version with which a benchmark compares
     hashes = re.findall(r"(?<![\w.-])(?!\d+e\d+\b)(?=\d*[a-f])(?=[a-f]*\d)(?:[0-9a-f]{7,12}|[0-9a-f]{40})\b", text)
     return hashes + re.findall(r"(?i)\b(?:issues?|pull request) #?\d+|\(#\d+\)", text)
