@@ -43,6 +43,7 @@ from replay.simulated.plan import make_plan
 from tests.compatibility.installation import Installation
 from tests.stack import summit
 from tests.stack.summit import CAMERA, COLLECTIONS, FIRST, OVERRIDES, QUICK_LOOK, RAWS, butler_command
+from tests.support.paths import ROOT
 from tests.support.records import make_summary
 
 PLAN = {
@@ -287,3 +288,8 @@ def test_our_signature_removal_agrees_with_the_image_in_the_repository(theirs, o
     assert abs(float(np.median(difference))) < 0.1
     # The stack adds uniform noise of half an ADU, to remove the quantisation steps.
     assert float(np.percentile(np.abs(difference), 99)) < 1.5 * max(amp.gain for amp in summit.DETECTOR.amps)
+
+
+def test_the_benchmark_runs_to_its_end(tmp_path) -> None:
+    command = [sys.executable, ROOT / "bench/bench_stack.py", "--json"]
+    assert "tasks_s" in subprocess.check_output(command, cwd=tmp_path, text=True, timeout=WAIT_S)
