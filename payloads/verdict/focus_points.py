@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice, pairwise, starmap
+from typing import cast
 
 from payloads.focus.points import FocuserUnit, FocusPoint
 from payloads.focus.recognition import MAX_EXPOSURES_PER_POSITION
@@ -87,7 +88,9 @@ def read_focus_points(records: Sequence[Features], setup: ExposureSetup | None =
         points.append(
             FocusPoint(
                 exposure_id=record.exposure_id,
-                position=points[-1].position if is_compensation else round(own.focus_position_mm / unit_mm, 6),
+                position=points[-1].position
+                if is_compensation
+                else round(cast("float", own.focus_position_mm) / unit_mm, 6),
                 fwhm=psf.fwhm_arcsec.value if psf else None,
                 round_fwhm=psf.budget.undiagnosed_fwhm if psf and psf.budget and psf.budget.motion else None,
                 ring_diameter=record.sources.ring_diameter_arcsec if record.sources and has_rings(record) else None,
