@@ -161,11 +161,12 @@ def test_the_observatorys_bias_pipeline_is_refused_because_it_combines_exposures
 
 
 def test_the_calibs_that_the_observatory_has_certified_can_be_imported(theirs) -> None:
-    butler, expected = Butler.from_config(theirs), summit.make_planes()
+    butler = Butler.from_config(theirs)
+    expected = {kind: plane.image for kind, plane in summit.make_planes().items()} | {"defects": 0.0}
     calibs = find_certified(butler, summit.CALIBS, CAMERA, kinds=KINDS, at=datetime(2026, 11, 21))  # noqa: DTZ001 - TAI
-    assert [calib.kind for calib in calibs] == list(KINDS)
+    assert [calib.kind for calib in calibs] == sorted(KINDS)
     for calib in calibs:
-        assert np.abs(read_image(butler, calib) - expected[calib.kind].image).max() < 1e-3, calib.kind
+        assert np.abs(read_image(butler, calib, CAMERA) - expected[calib.kind]).max() < 1e-3, calib.kind
 
 
 def test_the_stack_reads_our_zernikes_and_their_empty_stamps(theirs, tmp_path) -> None:
