@@ -15,8 +15,6 @@ from tests.support.fork_server import run_module
 ROOT = Path(__file__).parents[2]
 TIMEOUT_S = 900
 
-pytestmark = pytest.mark.usefixtures("without_plots")
-
 
 class TinyRun(NamedTuple):
     """The arguments of a benchmark, the optional packages that it needs, and the number of roles that it starts.
@@ -30,6 +28,7 @@ class TinyRun(NamedTuple):
     n_roles: int = 0
     is_forked: bool = True
     camera: str = "TestCam205"
+    awaits_plots: bool = False
 
 
 PEERS = "ccdproc fitsio galsim"
@@ -46,7 +45,7 @@ TINY_RUNS = {
     "dispatch": TinyRun("--rounds 1 --only rapid,bare"),
     "display": TinyRun("--viewers 1 --exposures 1 --camera LSSTComCam"),
     "faults": TinyRun("{frames} --fault tail"),
-    "first_verdict": TinyRun("judge up --runs 1", is_forked=False),
+    "first_verdict": TinyRun("judge up --runs 1", is_forked=False, awaits_plots=True),
     "focal_plane": TinyRun("--ccds 1 --workers 1 --distinct 1 --stars 30 --sample 1 --rows 1", PEERS, n_roles=5),
     "growth": TinyRun("--nights 2 --exposures 10 --raws 10 --without-postgresql"),
     "hindsight": TinyRun("--visits 3 --distinct 1", is_forked=False),
@@ -105,7 +104,8 @@ def test_a_benchmark_runs_to_its_end(name, tmp_path):
     if "{frames}" in run.arguments:
         write_frames(tmp_path / "frames", (400, 400), 2, with_calibs=True)
     arguments = [argument.format(frames=tmp_path / "frames") for argument in run.arguments.split()]
-    options = {"cwd": tmp_path, "env": make_environment() | {"BENCH_CAMERA": run.camera}, "timeout": TIMEOUT_S}
+    settings = {"BENCH_CAMERA": run.camera, "RAPID_DRAW_PLOTS": str(run.awaits_plots)}
+    options = {"cwd": tmp_path, "env": make_environment() | settings, "timeout": TIMEOUT_S}
     if run.is_forked:
         done = run_module(f"bench_{name}", *arguments, n_standbys=run.n_roles, **options)
     else:
