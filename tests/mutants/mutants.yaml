@@ -23,7 +23,7 @@
   nights: [worker_massacre]
 - name: no re-gather
   file: rapid/board/dispatch/lua/00_base.lua
-  find: "elseif redis.call('SCARD', c.P .. 'finished:' .. batch) ~= tonumber(f[3]) or (complete and f[10] == '1') or f[11] == '1' then"
+  find: "elseif has_new_outcomes(c, batch, tonumber(f[3]), tonumber(f[12] or '')) or (complete and f[10] == '1') or f[11] == '1' then"
   replace: "elseif false then"
   why: I4. Results that arrive after the summary are never shown.
   nights: [late_detectors]
