@@ -10,6 +10,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
+import structlog
 from hypothesis import HealthCheck, settings
 
 from rapid.base.runtime.offline import keep_astropy_offline
@@ -67,8 +68,9 @@ def same_environment() -> Iterator[None]:
 
 
 def pytest_runtest_setup() -> None:
-    """Forget the passwords of earlier tests, which would be hidden in the error messages of this one."""
+    """Forget the passwords of earlier tests, and the level and stream that their commands chose for the log."""
     forget_secrets()
+    structlog.reset_defaults()
 
 
 @pytest.hookimpl(wrapper=True)

@@ -99,7 +99,6 @@ def configure_logs(*, format_: str = "json", level: str = "INFO") -> None:
         processors=[*processors, renderer],
         wrapper_class=structlog.make_filtering_bound_logger(logging.getLevelNamesMapping()[level]),
         logger_factory=structlog.PrintLoggerFactory(stream),
-        cache_logger_on_first_use=True,
     )
     logging.basicConfig(level=logging.WARNING, stream=stream)
     # The warnings of urllib3 quote whole URLs and responses. Every failed request is reported by its caller.

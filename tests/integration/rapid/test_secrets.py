@@ -165,12 +165,9 @@ def outputs(capfd, monkeypatch) -> Iterator[Outputs]:
     for name in [name for name in os.environ if name.lower().endswith("_proxy")]:
         monkeypatch.delenv(name)
     monkeypatch.setattr(logging.root, "handlers", [])
-    former_logs = structlog.get_config()
     configure_logs()
-    structlog.configure(cache_logger_on_first_use=False)
     collected = Outputs()
     yield collected
-    structlog.configure(**former_logs)
     texts = collected.texts | {"log": "".join(capfd.readouterr()), "metrics": generate_latest().decode()}
     encoded_login = base64.b64encode(MARKER.encode()).decode()
     secret = re.compile(f"{MARKER[:4]}|{MARKER[::-1]}|{encoded_login}", re.IGNORECASE)
