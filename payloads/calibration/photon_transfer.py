@@ -6,7 +6,7 @@ These are pure functions of arrays, called by `payloads.calibration.ptc`.
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
-from typing import Any
+from typing import Any, Literal
 
 import numpy as np
 from numpy.typing import NDArray
@@ -27,6 +27,9 @@ TURNOFF_DROP_FRACTION = 0.03
 
 MAX_PARTLY_SATURATED = 3
 """Number of the brightest pairs that are tested for saturation in a part of the amplifier."""
+
+N_FREE_PARAMETERS = 2
+"""The gain and a00 let a robust fit pass through this number of pairs, which then say nothing about the scatter."""
 
 MIN_POINTS = 3
 MODEL_ERROR = 1e-3
@@ -247,9 +250,9 @@ def fit_photon_transfer(
             normalised = np.append(normalised, (noise - noise_guess) / (0.05 * noise_guess))
         return np.asarray(normalised)
 
-    def fit_points(is_used: NDArray[np.bool_]) -> Any:
+    def fit_points(is_used: NDArray[np.bool_], loss: Literal["linear", "soft_l1"] = "linear") -> Any:
         start = np.array([np.log(gain_guess), 0.0, 1.0])
-        return least_squares(residuals, start, args=(is_used,), x_scale=(0.01, 1.0, 0.1), max_nfev=200)
+        return least_squares(residuals, start, args=(is_used,), x_scale=(0.01, 1.0, 0.1), loss=loss, max_nfev=200)
 
     # A vignetted amplifier saturates only in part, so its variance still grows. Such pairs would bend the whole curve
     # instead of standing out, and are therefore compared with the curve of the fainter ones.
@@ -261,19 +264,17 @@ def fit_photon_transfer(
             keep, has_turnoff = fainter, True
             break
 
-    fit = None
-    for _ in range(4):
-        if np.count_nonzero(keep) < MIN_POINTS:
-            return None
-        fit = fit_points(keep)
-        if not fit.success or not np.isfinite(fit.x).all():
-            return None
-        deviations = np.abs(residuals(fit.x, np.ones(len(mean), dtype=bool))[: len(mean)])
-        inliers = keep & (deviations <= max(N_SIGMA, 5.0 * MAD_TO_SIGMA * float(np.median(deviations[keep]))))
-        if (inliers == keep).all():
-            break
-        keep = inliers
-    if fit is None or np.count_nonzero(keep) < MIN_POINTS:
+    if np.count_nonzero(keep) < MIN_POINTS:
+        return None
+
+    # Among a few pairs, an odd one pulls a least-squares curve so far that it does not stand out.
+    robust_fit = fit_points(keep, loss="soft_l1")
+    deviations = np.abs(residuals(robust_fit.x, keep))[: np.count_nonzero(keep)]
+    scatter = MAD_TO_SIGMA * float(np.median(np.sort(deviations)[N_FREE_PARAMETERS:]))
+    keep[np.flatnonzero(keep)] = deviations <= N_SIGMA * max(scatter, 1.0)
+
+    fit = fit_points(keep)
+    if not fit.success or not np.isfinite(fit.x).all():
         return None
     gain, a00 = float(np.exp(fit.x[0])), float(fit.x[1] * a00_scale)
     n_data = np.count_nonzero(keep) + (1 if read_noise_adu else 0)

@@ -1,4 +1,4 @@
-"""Pairs that saturate in a part of an amplifier are left out of its transfer curve, and sound pairs are not."""
+"""Odd and partly saturated pairs are left out of a transfer curve, and sound pairs are not."""
 
 from dataclasses import replace
 
@@ -40,7 +40,19 @@ def test_sound_pairs_are_all_used(a00):
         assert fit.turnoff_electron is None
 
 
-def test_an_odd_pair_in_the_middle_is_no_turnoff():
+@pytest.mark.parametrize("index", range(5))
+@pytest.mark.parametrize("factor", [0.85, 1.2])
+def test_an_odd_pair_is_left_out_and_is_no_turnoff(factor, index):
     points = draw_points(2)
-    points[3] = scale_variance(points[3], 1.2)
-    assert fit_photon_transfer(points, read_noise_adu=NOISE_ADU).turnoff_electron is None
+    points[index] = scale_variance(points[index], factor)
+    fit = fit_photon_transfer(points, read_noise_adu=NOISE_ADU)
+    assert np.flatnonzero(~fit.used).tolist() == [index]
+    assert fit.gain == pytest.approx(GAIN, rel=0.01)
+    assert fit.turnoff_electron is None
+
+
+def test_a_curve_whose_pairs_all_scatter_keeps_its_poor_fit():
+    points = list(map(scale_variance, draw_points(3), [1.05, 0.93, 1.08, 0.97, 0.9, 1.04]))
+    fit = fit_photon_transfer(points, read_noise_adu=NOISE_ADU)
+    assert fit.used.all()
+    assert fit.chi2_per_dof > 50
