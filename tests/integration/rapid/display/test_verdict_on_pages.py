@@ -394,3 +394,22 @@ def test_the_first_ccd_gives_a_provisional_verdict_and_the_layout_does_not_shift
     gather(stage, blurred())
     expect(page.locator("#verdict .word")).to_have_text("Bad")
     assert positions() == at_first
+
+
+@pytest.mark.browser
+def test_a_long_headline_stays_inside_the_banner(open_page, stage, url):
+    stage.post(1, image_type="focus")
+    stage.finish(range(9))
+    make_summary = stage.make_summary
+    sweep = {"best_focus_mm": 0.031, "best_focus_error_mm": 0.009}
+    stage.make_summary = lambda job: make_summary(job).model_copy(update={"metrics": sweep})
+    gather(stage, Verdict(judgement=Judgement.GOOD))
+    page = open_page(url)
+    word = page.locator("#verdict .word")
+    expect(word).to_have_text("Best focus +0.031 mm")
+    for width, height in ((1500, 1000), (1366, 768), (800, 1200), (390, 800)):
+        page.set_viewport_size({"width": width, "height": height})
+        page.evaluate(
+            "async () => { for (let frame = 0; frame < 3; frame++) await new Promise(requestAnimationFrame); }"
+        )
+        assert word.bounding_box()["height"] <= page.locator("#verdict").bounding_box()["height"], width

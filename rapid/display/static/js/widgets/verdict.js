@@ -48,10 +48,14 @@ const SMALLEST = 0.5;
 
 /** Make the text of the banner as small as needed: its height stays, so that nothing below ever moves. */
 function fit(box) {
-  const text = $(".because", box);
+  shrink($(".say", box), (say) => say.offsetHeight <= box.clientHeight);
+  shrink($(".because", box), (text) => text.scrollHeight <= text.clientHeight + 1);
+}
+
+function shrink(node, doesFit) {
   for (let size = 1; size >= SMALLEST; size -= 0.1) {
-    text.style.setProperty("--fit", size.toFixed(1));
-    if (text.scrollHeight <= text.clientHeight + 1) return;
+    node.style.setProperty("--fit", size.toFixed(1));
+    if (doesFit(node)) return;
   }
 }
 
