@@ -20,7 +20,8 @@ from typing import NamedTuple
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from ordinary_frames import measure_command, write_frames
+from earlier_commit import list_versions
+from ordinary_frames import Cost, measure_command, write_frames
 
 
 class Case(NamedTuple):
@@ -56,18 +57,25 @@ def measure_peer(program: str, frames: list[Path], folder: Path) -> str:
     return f"{statistics.median(measure_command(command, folder=folder).cpu_s for command in commands):.3f}"
 
 
-def measure(name: str, case: Case, folder: Path) -> str:
-    """Return the row of a case."""
+def judge(raws: Path, environment: dict[str, str]) -> Cost:
+    """Return the cost of `rapid judge` for a folder."""
+    return measure_command([sys.executable, "-m", "rapid", "judge", raws], folder=raws.parent, env=environment)
+
+
+def measure(name: str, case: Case, folder: Path, versions: dict[str, dict[str, str]]) -> None:
+    """Print a row of a case for each version."""
     raws = folder / "raws"
     with ProcessPoolExecutor(1) as writer:  # A command's peak memory would otherwise start at that of the writing.
         options = {"is_colour": case.is_colour, "with_calibs": case.with_calibs}
         frames = writer.submit(write_frames, raws, case.shape, case.n_frames, **options).result()
     n_files = len(list(raws.iterdir()))
-    ours = measure_command([sys.executable, "-m", "rapid", "judge", raws], folder=folder)
     (folder / "columns").write_text("\n".join(COLUMNS) + "\n")
     peers = " ".join(f"{measure_peer(program, frames[:N_PEER_FRAMES], folder):>16}" for program in PEERS)
     file_mb = frames[0].stat().st_size / 2**20
-    return f"{name:7} {n_files:5d} {file_mb:7.0f} {ours.peak_mb:9.0f} {ours.cpu_s / n_files:11.3f} {peers}"
+    for version, environment in versions.items():
+        cost = judge(raws, environment)
+        ours = f"{cost.peak_mb:9.0f} {cost.cpu_s / n_files:11.3f}"
+        print(f"{version:8} {name:7} {n_files:5d} {file_mb:7.0f} {ours} {peers}", flush=True)
 
 
 def main() -> None:
@@ -75,18 +83,21 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("cases", nargs="+", choices=CASES)
     parser.add_argument("--frames", type=int, help="number of frames, instead of that of the case")
+    parser.add_argument("--beside", metavar="COMMIT", help="measure this commit too")
     arguments = parser.parse_args()
-    with tempfile.TemporaryDirectory() as folder:  # so that the kernels are compiled before the measurement
-        measure_command(
-            [sys.executable, "-m", "rapid", "judge", *write_frames(Path(folder), (512, 512), 2)], folder=Path(folder)
-        )
-    print(
-        f"case    files file_mb memory_mb rapid_judge {' '.join(f'{program:>16}' for program in PEERS)}  [CPU s per frame]"
-    )
-    for name in arguments.cases:
-        case = CASES[name]._replace(n_frames=arguments.frames or CASES[name].n_frames)
-        with tempfile.TemporaryDirectory() as folder:
-            print(measure(name, case, Path(folder)), flush=True)
+    with tempfile.TemporaryDirectory() as parent:
+        versions = list_versions(arguments.beside, Path(parent))
+        warm_up = Path(parent, "warm_up")
+        write_frames(warm_up, (512, 512), 2)
+        for environment in versions.values():
+            judge(warm_up, environment)  # This compiles the kernels before the measurement.
+
+        peers = " ".join(f"{program:>16}" for program in PEERS)
+        print(f"version  case    files file_mb memory_mb rapid_judge {peers}  [CPU s per frame]")
+        for name in arguments.cases:
+            case = CASES[name]._replace(n_frames=arguments.frames or CASES[name].n_frames)
+            with tempfile.TemporaryDirectory() as folder:
+                measure(name, case, Path(folder), versions)
 
 
 if __name__ == "__main__":
