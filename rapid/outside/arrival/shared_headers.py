@@ -45,8 +45,8 @@ class _ExposureSample:
     """Number of rafts that must agree."""
     sampled: list[str] = field(default_factory=list)
     """The raft of each raw that was read."""
-    raws: dict[str, RawHeader] = field(default_factory=dict)
-    """The first header that was read of each raft."""
+    first: RawHeader | None = None
+    """The first header that was read."""
     min_size_bytes: float = float("inf")
     """Size of the smallest raw that was read and found complete."""
     etags: dict[int, str] = field(default_factory=dict)
@@ -66,7 +66,9 @@ class _ExposureSample:
 
     def _is_enough(self, sampled_rafts: Collection[str], raft: str) -> bool:
         has_quorum = len(sampled_rafts) >= N_SAMPLES and len(set(sampled_rafts)) >= self.min_rafts
-        return has_quorum and raft in sampled_rafts and not self.is_disputed
+        # Raws arrive raft by raft. If they waited for their own raft's header, the rafts would be read one after another.
+        has_sample = raft in self.sampled or raft in self.reading
+        return has_quorum and has_sample and not self.is_disputed
 
     def looks_complete(self, size_bytes: int) -> bool:
         """Return whether a raw has a whole number of FITS blocks, and is not much smaller than the complete ones."""
@@ -76,11 +78,10 @@ class _ExposureSample:
         """Add a raw that was read, and compare it with the first one."""
         self.min_size_bytes = min(self.min_size_bytes, size_bytes)
         self.sampled.append(raft)
-        self.raws.setdefault(raft, raw)
-        first = next(iter(self.raws.values()))
+        self.first = self.first or raw
 
         is_incomplete = raw.info.image_type.is_sky and raw.info.lacks_telescope
-        if is_incomplete or _list_exposure_values(raw) != _list_exposure_values(first):
+        if is_incomplete or _list_exposure_values(raw) != _list_exposure_values(self.first):
             self.is_disputed = True
 
 
@@ -110,8 +111,8 @@ class SharedHeaders:
             if sample.etags.setdefault(detector.id, version.mtime_or_etag) != version.mtime_or_etag:
                 sample.is_disputed = True  # The exposure may have been taken again under the same name.
             self._changed.wait_for(lambda: not sample.is_awaiting_reads(detector.raft), SAMPLE_TIMEOUT_S)
-            if sample.speaks_for(detector.raft) and sample.looks_complete(version.size_bytes):
-                return _share_header(sample.raws[detector.raft], version.uri, detector)
+            if sample.first and sample.speaks_for(detector.raft) and sample.looks_complete(version.size_bytes):
+                return _share_header(sample.first, version.uri, detector)
             sample.reading.append(detector.raft)
 
         try:

@@ -89,6 +89,16 @@ def test_a_stale_raft_is_outvoted_and_reported_in_any_order(uploads, names):
     assert "disagree on the filter" in info.header_conflicts["filter"]
 
 
+def test_once_three_rafts_agree_no_raw_waits_for_the_header_of_its_own(confirmed):
+    meanwhile = []
+    stale = confirmed.add(
+        "R01_S00", cards={"FILTER": "g_6"}, before_reading=lambda: meanwhile.append(confirmed.add("R01_S01"))
+    )
+    assert confirmed.read_names == ["R01_S00"]
+    assert meanwhile[0].info.physical_filter == "r_57"
+    assert "filter" in HeaderVote([*meanwhile, stale]).info.header_conflicts
+
+
 def test_a_shared_header_has_no_value_of_another_ccd(confirmed):
     raw = confirmed.add("R22_S11")
     assert raw.is_shared
