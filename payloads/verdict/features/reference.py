@@ -120,6 +120,11 @@ class _Stars:
         """The indices of the brightest sources whose flux was measured, which are certainly stars."""
         return np.flatnonzero(np.isfinite(self.mag))[:MAX_MATCHED_STARS]
 
+    def find_measured(self, is_chosen_row: Sequence[bool]) -> NDArray[np.intp]:
+        """Return what `measured` would be if there were only some of the results."""
+        is_chosen = np.array(is_chosen_row, np.bool_)[self.row]
+        return np.flatnonzero(np.isfinite(self.mag) & is_chosen)[:MAX_MATCHED_STARS]
+
 
 class _SameObjects:
     """The results of an exposure and their camera, as a key that equals only one with the very same objects."""
@@ -194,7 +199,8 @@ class StarComparison:
         self.reference_stars = _Stars.from_rows(reference.rows, reference.info, camera).at_gain(gain)
         self._exposure_time_s = StoredMetadata(info).exposure_time_s
         self._match_unit_arcsec = max(1.0, camera.pixel_scale_arcsec)
-        match = self._match_by_voting() or self._match_without_headers() or self._match_brightest()
+        match = self._match_by_voting(self.current_stars.measured, self.reference_stars.measured)
+        match = match or self._match_common_detectors() or self._match_without_headers() or self._match_brightest()
         if match is None and (angle := info.get("rotator_angle_deg")) != reference.info.get("rotator_angle_deg"):
             # The camera may not have rotated: plate-solved and unsolved headers give different angles. Try the same angle.
             unrotated_info = reference.info | {"rotator_angle_deg": angle}
@@ -219,7 +225,7 @@ class StarComparison:
 
     @property
     def is_conclusive(self) -> bool:
-        """Whether both exposures have enough stars in the same pixel rows that a failed match implies a different field."""
+        """Whether both exposures have enough stars on the same pixels that a failed match implies a different field."""
         are_partly_measured = all(
             any("measured_rows" in row.areas for row in rows) for rows in (self.rows, self.reference.rows)
         )
@@ -232,7 +238,7 @@ class StarComparison:
         )
         if are_partly_measured and np.linalg.norm(offset) > area_grid.MATCH_RADIUS_ARCSEC:
             return False
-        return min(len(self.current_stars.measured), len(self.reference_stars.measured)) >= MIN_STARS_TO_RECOGNISE
+        return min(map(len, self._find_stars_on_common_detectors())) >= MIN_STARS_TO_RECOGNISE
 
     def measure_dimming(self) -> Estimate | None:
         """Return how much fainter the stars are than in the reference; None if the field was not recognised."""
@@ -257,10 +263,26 @@ class StarComparison:
         dimming = median(current_mags - reference_mags[: len(current_mags)])
         return Estimate(value=dimming, error=RANKED_ERROR_MAG) if dimming > MIN_RANKED_LOSS_MAG else None
 
-    def _match_by_voting(self) -> _Match | None:
-        """Match near the shift that the headers predict, allowing for a small rotation."""
-        current_indices = self.current_stars.measured
-        reference_indices = self.reference_stars.measured
+    @cached_property
+    def _common_detectors(self) -> set[int]:
+        return {row.detector for row in self.rows} & {row.detector for row in self.reference.rows}
+
+    def _find_stars_on_common_detectors(self) -> tuple[NDArray[np.intp], NDArray[np.intp]]:
+        """Return the indices of the brightest present and reference stars on the detectors that both exposures have."""
+        common = self._common_detectors
+        return (
+            self.current_stars.find_measured([row.detector in common for row in self.rows]),
+            self.reference_stars.find_measured([row.detector in common for row in self.reference.rows]),
+        )
+
+    def _match_common_detectors(self) -> _Match | None:
+        """Match exposures with different CCD patterns, of whose brightest stars too few may be the same."""
+        if len(self._common_detectors) == len(self.rows) == len(self.reference.rows):
+            return None
+        return self._match_by_voting(*self._find_stars_on_common_detectors())
+
+    def _match_by_voting(self, current_indices: NDArray[np.intp], reference_indices: NDArray[np.intp]) -> _Match | None:
+        """Match some stars near the shift that the headers predict, allowing for a small rotation."""
         earlier_pointing = self.earlier_pointing
         # If only some bands of pixel rows (strips) were measured in one exposure, most stars of the other lie between them.
         smaller_fraction, larger_fraction = sorted(
