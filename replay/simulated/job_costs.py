@@ -48,9 +48,9 @@ BUILT_IN_COSTS = {
     "quicklook": JobCosts(
         core_s=0.46,
         spread=0.15,
-        fixed_s=0.039,
+        fixed_s=0.06,
         head_s=0.009,  # this and the next are from bench/bench_summit_delay.py
-        gather_s=0.3,
+        gather_s=0.45,
         memory_gb=0.65,
         source="bench/bench_focal_plane.py, 4k x 4k CCDs with calibs",
     ),
