@@ -1,16 +1,17 @@
 """Fixtures for the display's tests: a real Valkey and results store, a running display, and a browser."""
 
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 from playwright.sync_api import Browser, Page, expect
+from pydantic import SecretStr
 
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from rapid.display.settings import DisplaySettings
-from tests.integration.rapid.display.stage import Stage, serve_display, wait_until_caught_up
+from tests.integration.rapid.display.stage import TOKEN, Stage, open_stage, serve_display, wait_until_caught_up
 from tests.support.browser import TEST_FLAGS, PageRecorder, open_browser
 from tests.support.valkey import flush, serve_valkey
 from tests.support.waiting import TIMEOUT_S
@@ -69,12 +70,21 @@ def url(stage: Stage, serve: Callable[[DisplaySettings], str]) -> str:
 @pytest.fixture(scope="session")
 def empty_display(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """The URL of a display with an empty job queue and store, shared by all tests that change nothing."""
-    folder = tmp_path_factory.mktemp("empty")
-    with (
-        serve_valkey(folder / "valkey") as server,
-        closing(Stage(load_camera("LSSTComCam"), server.url, folder)) as stage,
-        serve_display(stage.settings) as url,
-    ):
+    with open_stage(tmp_path_factory.mktemp("empty")) as stage, serve_display(stage.settings) as url:
+        yield url
+
+
+@pytest.fixture(scope="module")
+def shared_stage(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stage]:
+    """The stage of `shared_url`. A module fills it by overriding this fixture."""
+    with open_stage(tmp_path_factory.mktemp("shared")) as stage:
+        yield stage
+
+
+@pytest.fixture(scope="module")
+def shared_url(shared_stage: Stage) -> Iterator[str]:
+    """The URL of one display with a token, for all tests of a module that change nothing."""
+    with serve_display(shared_stage.settings.model_copy(update={"token": SecretStr(TOKEN)})) as url:
         yield url
 
 

@@ -4,7 +4,7 @@ import asyncio
 import io
 import threading
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from statistics import median, pstdev
@@ -16,6 +16,7 @@ from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, GatherJob, WorkerSpec
 from rapid.board.dispatch.redis_operation import stream_position
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.store import load_camera
 from rapid.display.app import serve
 from rapid.display.settings import DisplaySettings
 from rapid.gather.role import make_event_data
@@ -24,9 +25,11 @@ from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorResult, DetectorState, DetectorStatus, ExposureSummary, GatherReason
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result
+from tests.support.valkey import serve_valkey
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 DAY_OBS = 20261120
+TOKEN = "a-long-enough-token"
 BEGIN = datetime(2026, 11, 21, 3, 0)  # noqa: DTZ001 - TAI, as headers write it
 
 Metrics = Mapping[str, float]
@@ -226,6 +229,16 @@ class Stage:
             )
             self.results.put_summary(summaries[-1])
         return summaries
+
+
+@contextmanager
+def open_stage(folder: Path) -> Iterator[Stage]:
+    """Yield an empty stage of LSSTComCam with a Valkey of its own, which no other test empties."""
+    with (
+        serve_valkey(folder / "valkey") as server,
+        closing(Stage(load_camera("LSSTComCam"), server.url, folder)) as stage,
+    ):
+        yield stage
 
 
 def make_jpeg(version: int) -> bytes:

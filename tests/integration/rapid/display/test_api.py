@@ -321,10 +321,10 @@ def test_urls_accept_days_and_detectors_in_every_spelling(stage, url):
     assert "did you mean R22_S" in response.json()["error"]["message"]
 
 
-def test_a_large_body_needs_a_login(url):
+def test_a_large_body_needs_a_login(empty_display):
     document = {f"field{n}": 0 for n in range(10_000)}
     response = httpx.post(
-        f"{url.rstrip('/')}/api/exclusion-rules/preview", json=document, trust_env=False, timeout=TIMEOUT_S
+        f"{empty_display.rstrip('/')}/api/exclusion-rules/preview", json=document, trust_env=False, timeout=TIMEOUT_S
     )
     assert (response.status_code, response.json()["error"]["message"]) == (413, "the body is larger than 65536 bytes")
 

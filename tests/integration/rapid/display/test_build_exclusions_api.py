@@ -4,19 +4,19 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from tests.integration.rapid.display.stage import DAY_OBS
+from tests.integration.rapid.display.stage import DAY_OBS, TOKEN
 from tests.support.waiting import TIMEOUT_S
 
-TOKEN = {"Authorization": "Bearer a-long-enough-token", "X-Rapid-User": "ann"}
+SIGNED_IN = {"Authorization": f"Bearer {TOKEN}", "X-Rapid-User": "ann"}
 FIRST = DAY_OBS * 100_000 + 1
 
 
 @pytest.fixture
 def url(stage, serve):
-    return serve(stage.settings.model_copy(update={"token": SecretStr("a-long-enough-token")}))
+    return serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
 
 
-def call(url, method, path, *, headers=TOKEN, **options):
+def call(url, method, path, *, headers=SIGNED_IN, **options):
     return httpx.request(method, f"{url}/api{path}", headers=headers, timeout=TIMEOUT_S, **options)
 
 
@@ -51,8 +51,8 @@ def test_an_unknown_exposure_is_rejected_with_a_suggestion_unless_forced(stage, 
 
 
 @pytest.mark.parametrize("typed", [202611200001, "2026112000001-x", "2026132000001", "newest"])
-def test_an_invalid_exposure_id_is_rejected_with_its_field(url, typed):
-    response = call(url, "POST", "/exposure-exclusions", json={"exposures": [FIRST, typed], "reason": "x"})
+def test_an_invalid_exposure_id_is_rejected_with_its_field(shared_url, typed):
+    response = call(shared_url, "POST", "/exposure-exclusions", json={"exposures": [FIRST, typed], "reason": "x"})
     assert (response.status_code, response.json()["error"]["field"]) == (422, "exposures.1"), response.text
 
 
@@ -71,8 +71,8 @@ def test_a_rule_is_previewed_added_and_ended(url):
     assert call(url, "GET", "/exclusion-rules", headers={}).json() == []
 
 
-def test_unknown_calibs_and_records_are_reported_as_errors(url):
-    response = call(url, "GET", "/calibs/no-such-calib/affected", headers={})
+def test_unknown_calibs_and_records_are_reported_as_errors(shared_url):
+    response = call(shared_url, "GET", "/calibs/no-such-calib/affected", headers={})
     assert (response.status_code, response.json()["error"]["field"]) == (422, "calib")
-    response = call(url, "GET", f"/exposures/{FIRST}/affected", headers={})
+    response = call(shared_url, "GET", f"/exposures/{FIRST}/affected", headers={})
     assert (response.status_code, response.json()["error"]["field"]) == (422, "exposure")

@@ -7,19 +7,19 @@ import httpx
 import pytest
 from pydantic import SecretStr
 
-from tests.integration.rapid.display.stage import BEGIN, DAY_OBS
+from tests.integration.rapid.display.stage import BEGIN, DAY_OBS, TOKEN
 from tests.integration.rapid.display.test_api import listen
 from tests.support.waiting import TIMEOUT_S
 
-TOKEN = {"Authorization": "Bearer a-long-enough-token", "X-Rapid-User": "ann"}
+SIGNED_IN = {"Authorization": f"Bearer {TOKEN}", "X-Rapid-User": "ann"}
 
 
 @pytest.fixture
 def url(stage, serve):
-    return serve(stage.settings.model_copy(update={"token": SecretStr("a-long-enough-token")}))
+    return serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
 
 
-def call(url, method, path="", *, headers=TOKEN, **options):
+def call(url, method, path="", *, headers=SIGNED_IN, **options):
     return httpx.request(method, f"{url}/api/exclusions{path}", headers=headers, timeout=TIMEOUT_S, **options)
 
 
@@ -110,11 +110,13 @@ def test_open_pages_are_notified_of_a_change(url):
         pytest.param([], "body", id="no object"),
     ],
 )
-def test_a_bad_request_names_the_field_and_changes_nothing(url, body, field):
-    response = call(url, "POST", content=json.dumps(body), headers={**TOKEN, "Content-Type": "application/json"})
+def test_a_bad_request_names_the_field_and_changes_nothing(shared_url, body, field):
+    response = call(
+        shared_url, "POST", content=json.dumps(body), headers={**SIGNED_IN, "Content-Type": "application/json"}
+    )
     assert response.status_code == 422
     assert response.json()["error"]["field"].split(".")[0] == field
-    assert listed(url, "?history=true") == []
+    assert listed(shared_url, "?history=true") == []
 
 
 def test_a_conflict_names_the_other_change(url):
@@ -128,9 +130,9 @@ def test_a_conflict_names_the_other_change(url):
 
 
 @pytest.mark.parametrize("path", ["/99", "/0", "/x", "/99999999999999999999"])
-def test_an_unknown_exclusion_is_not_found(url, path):
+def test_an_unknown_exclusion_is_not_found(shared_url, path):
     for method in ("GET", "DELETE"):
-        response = call(url, method, path)
+        response = call(shared_url, method, path)
         assert response.status_code in {404, 422}
         assert response.json()["error"]["message"]
 

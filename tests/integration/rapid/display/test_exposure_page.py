@@ -104,8 +104,8 @@ def test_arrow_keys_scroll_a_wide_table(open_page, stage, url):
     expect(table).not_to_have_js_property("scrollLeft", 0)
 
 
-def test_an_unknown_exposure_gives_an_error_page_with_a_link_back(open_page, url):
-    page = open_page(f"{url}/exposure/2026112000099", may_complain=True)
+def test_an_unknown_exposure_gives_an_error_page_with_a_link_back(open_page, empty_display):
+    page = open_page(f"{empty_display}/exposure/2026112000099", may_complain=True)
     expect(page.locator("h1")).to_contain_text("2026112000099")
     expect(page.get_by_role("link", name="Night").first).to_be_visible()
     expect(page.locator("#utc")).to_have_text(re.compile(r"\d\d:\d\d:\d\d"))

@@ -13,6 +13,12 @@ FAILURES = {
 }
 
 
+@pytest.fixture(scope="module")
+def shared_stage(shared_stage):
+    shared_stage.put_night(3)
+    return shared_stage
+
+
 @pytest.mark.parametrize(
     ("path", "resource", "selector", "failure"),
     [
@@ -25,25 +31,21 @@ FAILURES = {
         ("/campaigns", "/api/campaigns", "#page-error", "no connection"),
     ],
 )
-def test_a_page_recovers_from_a_failed_request(open_page, stage, serve, path, resource, selector, failure):
-    stage.put_night(3)
-    url = serve(stage.settings)
+def test_a_page_recovers_from_a_failed_request(open_page, shared_url, path, resource, selector, failure):
     fail, message = FAILURES[failure]
     page = open_page("about:blank", may_complain=True)
-    page.route(lambda address: address == url + resource, lambda route, _: fail(route))
-    page.goto(url + path)
+    page.route(lambda address: address == shared_url + resource, lambda route, _: fail(route))
+    page.goto(shared_url + path)
     error = page.locator(f"{selector}:visible", has_text=message)
     expect(error).to_have_count(1)
     page.unroute_all(behavior="ignoreErrors")
     expect(error).to_have_count(0)
 
 
-def test_the_night_appears_after_a_timeout(open_page, stage, serve):
-    stage.put_night(3)
-    url = serve(stage.settings)
+def test_the_night_appears_after_a_timeout(open_page, shared_url):
     page = open_page("about:blank", may_complain=True)
     page.add_init_script("window.realTimeout = AbortSignal.timeout; AbortSignal.timeout = () => AbortSignal.abort();")
-    page.goto(f"{url}/night/{DAY_OBS}")
+    page.goto(f"{shared_url}/night/{DAY_OBS}")
     expect(page.locator("#count")).to_have_text("the server did not respond within 120 s")
     page.evaluate("() => { AbortSignal.timeout = window.realTimeout; }")
     expect(page.locator("#count")).to_have_text("3")

@@ -8,12 +8,17 @@ from playwright.sync_api import expect
 pytestmark = pytest.mark.browser
 
 
+@pytest.fixture(scope="module")
+def shared_stage(shared_stage):
+    shared_stage.post(1)
+    shared_stage.finish(range(9))
+    shared_stage.gather()
+    return shared_stage
+
+
 @pytest.fixture
-def page(open_page, stage, url):
-    stage.post(1)
-    stage.finish(range(9))
-    stage.gather()
-    page = open_page(url)
+def page(open_page, shared_url):
+    page = open_page(shared_url)
     expect(page.locator("#mosaic img")).to_be_visible()
     return page
 

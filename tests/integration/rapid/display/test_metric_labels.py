@@ -20,10 +20,10 @@ LABELS_SCRIPT = """async (names) => {
 }"""
 
 
-def test_pages_label_metrics_as_the_catalogue_does(url, open_page):
+def test_pages_label_metrics_as_the_catalogue_does(empty_display, open_page):
     listed = [name for name in metric_catalogue() if "*" not in name]
     names = [form.format(name) for name in (*listed, *NOT_LISTED) for form in METRIC_NAME_TEMPLATES]
     said = [(name, describe(name)) for name in names]
     expected = [[name, fields.title, fields.symbol, fields.decimals, fields.around] for name, fields in said]
-    shown = open_page(f"{url}/").evaluate(LABELS_SCRIPT, names)
+    shown = open_page(f"{empty_display}/").evaluate(LABELS_SCRIPT, names)
     assert [pair for pair in zip(shown, expected, strict=True) if pair[0] != pair[1]] == []

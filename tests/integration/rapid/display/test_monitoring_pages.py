@@ -23,14 +23,19 @@ from tests.integration.rapid.display.sample_night import (
     write_summary,
     write_sweep_point,
 )
-from tests.integration.rapid.display.stage import DAY_OBS, Stage, serve_display
+from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, Stage, serve_display
 from tests.support.features import make_features
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
 
-TOKEN = "a-long-enough-token"
 EXPOSURE = DAY_OBS * 100_000
+
+
+@pytest.fixture(scope="module")
+def shared_stage(shared_stage):
+    write_sample_night(shared_stage)
+    return shared_stage
 
 
 @pytest.fixture
@@ -93,8 +98,8 @@ def give_token(page: Page, token: str = TOKEN, *, name: str = "ann") -> None:
 # ---- focus ---------------------------------------------------------------------------------------
 
 
-def test_the_focus_page_shows_the_stored_best_focus_and_zernikes(open_page, url):
-    page = open_and_wait(open_page, f"{url}/focus/{DAY_OBS}")
+def test_the_focus_page_shows_the_stored_best_focus_and_zernikes(open_page, shared_url):
+    page = open_and_wait(open_page, f"{shared_url}/focus/{DAY_OBS}")
     expect(page.locator("#sweep-facts")).to_contain_text("0.0200 ± 0.0015 mm")
     expect(page.locator("#sweep-facts")).to_contain_text("0.70 ″")
     expect(page.locator("#sweep")).to_have_attribute("data-points", "5")
@@ -142,28 +147,28 @@ def test_a_telescope_with_a_focuser_gets_advice_and_no_wavefront_panels(open_pag
     expect(page.locator("#by-position")).to_have_attribute("data-points", "6")
 
 
-def test_a_night_without_focus_says_so(open_page, url):
-    page = open_and_wait(open_page, f"{url}/focus/20261119")
+def test_a_night_without_focus_says_so(open_page, shared_url):
+    page = open_and_wait(open_page, f"{shared_url}/focus/20261119")
     expect(page.locator("main .panel:visible")).to_have_text([re.compile("No focus sweep this night")])
 
 
 # ---- calibrations --------------------------------------------------------------------------------
 
 
-def test_failing_amps_are_named_and_what_was_not_measured_looks_different(open_page, url):
-    page = open_and_wait(open_page, f"{url}/calibrations")
+def test_failing_amps_are_named_and_what_was_not_measured_looks_different(open_page, shared_url):
+    page = open_and_wait(open_page, f"{shared_url}/calibrations")
     expect(page.locator("#subjects tbody tr")).to_have_count(2)
     expect(page.locator("#failing")).to_contain_text("R22_S00 C03 deviation from the expected noise")
     expect(page.locator("#plane")).to_have_attribute("aria-label", re.compile("1 fail"))
-    page.goto(f"{url}/calibrations?detector=0")
+    page.goto(f"{shared_url}/calibrations?detector=0")
     noise = page.locator("#detail tbody tr", has_text="expected noise")
     expect(noise.locator('td[data-outcome="fail"]')).to_have_text("✕ 12.50")
     expect(noise.locator('td[data-outcome="not_measured"]')).to_have_text("– —")
     expect(noise.locator('td[data-outcome="pass"]').first).to_have_text("5.50")
 
 
-def test_another_exposure_and_test_can_be_selected_by_url(open_page, url):
-    page = open_and_wait(open_page, f"{url}/calibrations?of={EXPOSURE + 11}:bias")
+def test_another_exposure_and_test_can_be_selected_by_url(open_page, shared_url):
+    page = open_and_wait(open_page, f"{shared_url}/calibrations?of={EXPOSURE + 11}:bias")
     expect(page.locator("#failing")).to_contain_text("No amplifier failed.")
     page.locator("#test").select_option("MEAN")
     expect(page.locator("#plane")).to_have_attribute("aria-label", re.compile("9 pass"))
@@ -171,8 +176,8 @@ def test_another_exposure_and_test_can_be_selected_by_url(open_page, url):
     expect(page.locator("#zoom")).to_have_attribute("aria-pressed", "true")
 
 
-def test_calibrations_of_an_earlier_night_are_shown_with_its_date(open_page, url):
-    page = open_and_wait(open_page, f"{url}/calibrations?day=20261119")
+def test_calibrations_of_an_earlier_night_are_shown_with_its_date(open_page, shared_url):
+    page = open_and_wait(open_page, f"{shared_url}/calibrations?day=20261119")
     expect(page.locator("#day")).to_have_text("2026-11-19")
     expect(page.locator("#day")).to_have_attribute("href", "/night/20261119")
 
@@ -336,8 +341,8 @@ def test_the_log_is_exported_and_in_the_report(stage, url, log):
         assert "attachment" in kept.headers["content-disposition"]
 
 
-def test_an_invalid_entry_is_rejected_at_its_field(url):
-    with httpx.Client(base_url=url, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S) as client:
+def test_an_invalid_entry_is_rejected_at_its_field(shared_url):
+    with httpx.Client(base_url=shared_url, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S) as client:
 
         def write(**body: object) -> tuple[int, str]:
             response = client.post("/api/log", json=body)
@@ -350,22 +355,25 @@ def test_an_invalid_entry_is_rejected_at_its_field(url):
         assert write(exposure_id=EXPOSURE + 1, flag="bad") == (422, "flag")
         assert write(exposure_id=EXPOSURE + 1, text="x", replaces=99)[0] == 404
         assert client.delete("/api/log/99").status_code == 404
-    assert httpx.post(f"{url}/api/log", json={"day_obs": DAY_OBS, "text": "x"}, timeout=TIMEOUT_S).status_code == 401
+    assert (
+        httpx.post(f"{shared_url}/api/log", json={"day_obs": DAY_OBS, "text": "x"}, timeout=TIMEOUT_S).status_code
+        == 401
+    )
 
 
 # ---- all of them ---------------------------------------------------------------------------------
 
 
-def test_keyboard_shortcuts_switch_between_pages(open_page, url):
-    page = open_and_wait(open_page, f"{url}/cluster")
+def test_keyboard_shortcuts_switch_between_pages(open_page, shared_url):
+    page = open_and_wait(open_page, f"{shared_url}/cluster")
     for key, path in (("f", "**/focus*/**"), ("v", "**/calibrations"), ("s", "**/cluster")):
         page.keyboard.press(key)
         page.wait_for_url(path if key != "f" else re.compile(r"/focus"))
         expect(page.locator("#live")).to_have_text("live")
 
 
-def test_the_former_url_of_the_cluster_page_redirects(url):
-    response = httpx.get(f"{url}/system", timeout=TIMEOUT_S)
+def test_the_former_url_of_the_cluster_page_redirects(shared_url):
+    response = httpx.get(f"{shared_url}/system", timeout=TIMEOUT_S)
     assert (response.status_code, response.headers["location"]) == (308, "/cluster")
 
 

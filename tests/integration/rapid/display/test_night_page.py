@@ -23,8 +23,8 @@ def sequence_numbers(page) -> list[int]:
     return [int(text) for text in page.locator("#table tbody tr[data-id] td:first-child a").all_text_contents()]
 
 
-def test_an_empty_night_says_so(open_page, url):
-    page = open_page(f"{url}/night/20261119")
+def test_an_empty_night_says_so(open_page, empty_display):
+    page = open_page(f"{empty_display}/night/20261119")
     expect(page.locator("#empty")).to_have_text("No exposure was taken this night")
 
 
@@ -219,10 +219,10 @@ def test_night_log_flags_are_a_live_column_that_can_be_filtered(open_page, stage
     assert "f.flag=-" in page.url
 
 
-def test_a_night_is_found_with_dashes_and_an_invalid_day_is_rejected(url):
+def test_a_night_is_found_with_dashes_and_an_invalid_day_is_rejected(empty_display):
     page = {"headers": {"Accept": "text/html"}, "timeout": TIMEOUT_S}
-    assert "2026-11-20" in httpx.get(f"{url}/night/2026-11-20", **page).text
+    assert "2026-11-20" in httpx.get(f"{empty_display}/night/2026-11-20", **page).text
     for wrong in ("20261301", "yesterday"):
-        response = httpx.get(f"{url}/night/{wrong}", **page)
+        response = httpx.get(f"{empty_display}/night/{wrong}", **page)
         assert response.status_code == 404
         assert wrong in response.text

@@ -19,16 +19,18 @@ EXAMPLE = ROOT / "docs" / "examples" / "night_in_a_notebook.py"
 EXPOSURE = DAY_OBS * 100_000
 
 
-@pytest.fixture
-def address(stage, serve):
-    write_sample_night(stage)
-    NightLog(stage.results.engine).write(stage.camera.name, DAY_OBS, author="ann", now=stage.now, text="clear")
-    return serve(stage.settings)
+@pytest.fixture(scope="module")
+def shared_stage(shared_stage):
+    write_sample_night(shared_stage)
+    NightLog(shared_stage.results.engine).write(
+        shared_stage.camera.name, DAY_OBS, author="ann", now=shared_stage.now, text="clear"
+    )
+    return shared_stage
 
 
-def test_the_example_runs_unchanged(address):
+def test_the_example_runs_unchanged(shared_url):
     done = subprocess.run(
-        [sys.executable, str(EXAMPLE), address],
+        [sys.executable, str(EXAMPLE), shared_url],
         capture_output=True,
         text=True,
         timeout=TIMEOUT_S,
@@ -40,8 +42,8 @@ def test_the_example_runs_unchanged(address):
     assert "ann: clear" in done.stdout
 
 
-def test_tables_match_the_stores(stage, address):
-    data = RapidData(address, timeout_s=TIMEOUT_S)
+def test_tables_match_the_stores(shared_stage, shared_url):
+    data = RapidData(shared_url, timeout_s=TIMEOUT_S)
     night = data.night(DAY_OBS)
     assert list(night["seq_num"]) == [1, 2, 3, 4, 5, 6, 7, 8, 11, 12]
     assert night["psf_fwhm_arcsec_median"].unit == u.arcsec
@@ -49,18 +51,18 @@ def test_tables_match_the_stores(stage, address):
     assert night["psf_fwhm_arcsec_median"].mask[-1]
 
     detectors = data.exposure(EXPOSURE + 1)
-    stored = {r.detector: r for r in stage.results.results(EXPOSURE + 1)}
+    stored = {r.detector: r for r in shared_stage.results.results(EXPOSURE + 1)}
     assert dict(zip(detectors["detector"], detectors["psf_fwhm_arcsec"], strict=True)) == {
         number: result.metrics["psf_fwhm_arcsec"] for number, result in stored.items()
     }
     amps = data.amps(EXPOSURE + 1, 3, pipeline="quicklook")
-    assert list(amps["amp"]) == [amp.name for amp in stage.camera.by_id[3].amps]
+    assert list(amps["amp"]) == [amp.name for amp in shared_stage.camera.by_id[3].amps]
     assert amps["read_noise_electron"].unit == u.electron
     assert len(data.night(20300101)) == 0
 
 
-def test_missing_and_invalid_items_raise_distinct_errors(address):
-    data = RapidData(address, timeout_s=TIMEOUT_S)
+def test_missing_and_invalid_items_raise_distinct_errors(shared_url):
+    data = RapidData(shared_url, timeout_s=TIMEOUT_S)
     with pytest.raises(NotFoundError):
         data.exposure(EXPOSURE + 99)
     with pytest.raises(NotFoundError, match="list of stars"):

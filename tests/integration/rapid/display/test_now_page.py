@@ -26,8 +26,8 @@ def tile(page, name: str):
 
 
 @pytest.mark.browser
-def test_an_empty_night_says_so_with_dashes_and_no_error(open_page, url):
-    page = open_page(url)
+def test_an_empty_night_says_so_with_dashes_and_no_error(open_page, empty_display):
+    page = open_page(empty_display)
     expect(page.locator("#live")).to_have_text("live")
     expect(tile(page, "seeing")).to_have_text("—")
     expect(page.locator("#age")).to_have_text("no image yet")

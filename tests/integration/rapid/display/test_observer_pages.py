@@ -11,12 +11,11 @@ from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, Verdict
 from rapid.stores.nightlog.store import NightLog
 from tests.integration.rapid.display.sample_night import write_summary
-from tests.integration.rapid.display.stage import DAY_OBS, make_jpeg
+from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, make_jpeg
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
 FIRST = DAY_OBS * 100_000
-TOKEN = "a-long-enough-token"
 CLOUD, DEFOCUS, SWEEP, DEAD_AMPLIFIER = 3, 5, 6, 8
 
 
@@ -33,15 +32,11 @@ def make_verdict(kind: CauseKind | None, fwhm: float, transparency: float, **fie
     return Verdict(judgement=Judgement.BAD, reason=reason, advice="Do this.", causes=(cause,), checks=checks)
 
 
-@pytest.fixture
-def url(stage, serve, request):
-    """A night with cloud, a defocus, a frame of a focus sweep, the correction, and a dead amplifier.
-
-    A parameter ends it at an earlier exposure.
-    """
+def write_night(stage, last_seq_num: int) -> None:
+    """Write a night with cloud, a defocus, a frame of a focus sweep, the correction, and a dead amplifier."""
     stage.products.put("mosaic.jpg", make_jpeg(1), content_type="image/jpeg")
     kinds = {CLOUD: CauseKind.CLOUDS, DEFOCUS: CauseKind.FOCUS, DEAD_AMPLIFIER: CauseKind.DEAD_AMPS}
-    for seq_num in range(1, getattr(request, "param", DEAD_AMPLIFIER) + 1):
+    for seq_num in range(1, last_seq_num + 1):
         fwhm, transparency = {DEFOCUS: 1.6, SWEEP: 9.0}.get(seq_num, 0.8), 0.4 if seq_num == CLOUD else 0.98
         components = ("R22_S11 C00",) if seq_num == DEAD_AMPLIFIER else ()
         offset_um = 90.0 if seq_num == DEFOCUS else 2.0
@@ -57,13 +52,25 @@ def url(stage, serve, request):
         )
     log = NightLog(stage.results.engine)
     log.write(stage.camera.name, DAY_OBS, author="observer", now=stage.now, text="<b>Cirrus", exposure_id=FIRST + CLOUD)
+
+
+@pytest.fixture(scope="module")
+def shared_stage(shared_stage):
+    write_night(shared_stage, DEAD_AMPLIFIER)
+    return shared_stage
+
+
+@pytest.fixture
+def url(stage, serve, request):
+    """A display for a test that changes the night. A parameter ends the night at an earlier exposure."""
+    write_night(stage, getattr(request, "param", DEAD_AMPLIFIER))
     return serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
 
 
-def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, url):
+def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, shared_url):
     for width, height in ((1366, 768), (2560, 1440), (390, 844)):
         is_phone = width < 500
-        page = open_page(f"{url}/?exposure={FIRST + DEFOCUS}", width=width, height=height)
+        page = open_page(f"{shared_url}/?exposure={FIRST + DEFOCUS}", width=width, height=height)
         expect(page).to_have_title(re.compile("^✕ Bad · 000005"))
         expect(page.locator("#last-hour" if is_phone else "#mosaic")).to_be_in_viewport(ratio=1)
         expect(page.locator("#seq")).to_be_in_viewport(ratio=0.95)
@@ -79,17 +86,17 @@ def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, url):
             continue
         expect(page.locator("#timeline")).to_be_in_viewport(ratio=1)
         assert page.locator("#timeline").bounding_box()["width"] > 0.95 * width
-        page.goto(f"{url}/exposure/{FIRST + DEFOCUS}")
+        page.goto(f"{shared_url}/exposure/{FIRST + DEFOCUS}")
         expect(page.locator("#evidence")).to_be_in_viewport(ratio=1)
         expect(page.locator("#mosaic")).to_be_in_viewport(ratio=1)
         assert page.locator("#mosaic").bounding_box()["height"] > 0.55 * height
-        page.goto(f"{url}/night/{DAY_OBS}")
+        page.goto(f"{shared_url}/night/{DAY_OBS}")
         expect(page.locator("td[data-judgement=bad]")).to_have_text(["9.00", "1.60", "40"])
         expect(page.locator("td[data-judgement=bad]").last).to_be_in_viewport(ratio=1)
 
 
-def test_the_timeline_shows_faults_moves_and_notes_and_zooms_to_an_exposure(open_page, url):
-    page = open_page(url, width=1366, height=768)
+def test_the_timeline_shows_faults_moves_and_notes_and_zooms_to_an_exposure(open_page, shared_url):
+    page = open_page(shared_url, width=1366, height=768)
     timeline = page.locator("#timeline")
     expect(timeline).to_have_attribute("aria-label", re.compile("observer: <b>Cirrus.*Focus moved by −90 µm"))
     label = timeline.get_attribute("aria-label")
@@ -106,7 +113,7 @@ def test_the_timeline_shows_faults_moves_and_notes_and_zooms_to_an_exposure(open
     expect(page.locator("#seq")).to_have_text("000003")
     page.get_by_role("button", name="Zoom to all", exact=True).click()
     expect(timeline).to_have_attribute("aria-label", re.compile("^Timeline of 8 exposures"))
-    twilight = httpx.get(f"{url}/api/nights/{DAY_OBS}", timeout=TIMEOUT_S).json()["twilight"]
+    twilight = httpx.get(f"{shared_url}/api/nights/{DAY_OBS}", timeout=TIMEOUT_S).json()["twilight"]
     assert [crossing["dusk"][11:15] for crossing in twilight] == ["23:2", "00:1", "00:5"]
 
 
@@ -155,20 +162,20 @@ def test_a_correction_is_offered_until_the_night_ends(open_page, url):
     assert httpx.get(f"{url}/api/cameras", timeout=TIMEOUT_S).json()[0]["night_state"] == "ended"
 
 
-def test_a_faulty_ccd_is_marked_and_no_pattern_is_offered_twice(open_page, url):
-    page = open_page(url)
+def test_a_faulty_ccd_is_marked_and_no_pattern_is_offered_twice(open_page, shared_url):
+    page = open_page(shared_url)
     expect(page.locator("#plane")).to_have_attribute("aria-label", re.compile("faulty: R22_S11$"))
-    page.goto(f"{url}/exposure/{FIRST + DEAD_AMPLIFIER}")
+    page.goto(f"{shared_url}/exposure/{FIRST + DEAD_AMPLIFIER}")
     expect(page.locator("#plane")).to_have_attribute("aria-label", re.compile("faulty: R22_S11$"))
     expect(page.locator("#detectors tr[data-detector='4']")).to_contain_text("Dead amplifier: R22_S11 C00")
 
-    page.goto(f"{url}/control")
+    page.goto(f"{shared_url}/control")
     expect(page.locator("#legend-faulty")).to_be_visible()
     expect(page.locator("#common-patterns button", has_text=re.compile(" 9$"))).to_have_text(["all 9"])
 
 
-def test_a_phone_has_room_for_the_verdict_beside_its_actions(open_page, url):
-    page = open_page(url, width=390, height=844)
+def test_a_phone_has_room_for_the_verdict_beside_its_actions(open_page, shared_url):
+    page = open_page(shared_url, width=390, height=844)
     expect(page.locator("#exclude-amplifiers")).to_be_visible()
     assert page.locator("#verdict .because").bounding_box()["height"] > 70
 
@@ -218,9 +225,9 @@ def test_a_request_accepts_the_sequence_numbers_of_tonight(open_page, url):
 
 
 @pytest.mark.parametrize("name", ["handover", "log", "focus"])
-def test_links_have_a_date_only_on_the_page_of_one_night(url, name):
+def test_links_have_a_date_only_on_the_page_of_one_night(shared_url, name):
     def get_night_link(path: str) -> str:
-        return re.search(r'href="([^"]*)" id="nav-night"', httpx.get(url + path, timeout=TIMEOUT_S).text)[1]
+        return re.search(r'href="([^"]*)" id="nav-night"', httpx.get(shared_url + path, timeout=TIMEOUT_S).text)[1]
 
     assert get_night_link(f"/{name}") == "/night"
     assert get_night_link(f"/{name}/{DAY_OBS}") == f"/night/{DAY_OBS}"
