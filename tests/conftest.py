@@ -15,6 +15,7 @@ from hypothesis import HealthCheck, settings
 
 from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.redaction import forget_secrets
+from tests.support.environment import PLOTS_VARIABLE
 from tests.support.fork_server import ForkedProcess, start_roles_with
 from tests.support.leftovers import stop_leftovers
 from tests.support.new_stores import copied_stores
@@ -28,6 +29,8 @@ settings.load_profile("steady")
 def pytest_configure(config: pytest.Config) -> None:
     """Prepare the environment that the tests and their processes inherit."""
     keep_astropy_offline()
+    # Plots cost more than all other work on a small camera's raws.
+    os.environ[PLOTS_VARIABLE] = "false"
     # A shell makes its background jobs ignore SIGINT, and the roles that tests stop with it would inherit that.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -98,10 +101,10 @@ def _copied_stores() -> Iterator[None]:
 
 
 @pytest.fixture(scope="module")
-def without_plots() -> Iterator[None]:
-    """Keep the gathers of a module from drawing plots, which cost more than all other work on a small camera's raws."""
+def with_plots() -> Iterator[None]:
+    """Let gathers draw plots as in production, until the end of the module."""
     with pytest.MonkeyPatch.context() as patch:
-        patch.setenv("RAPID_DRAW_PLOTS", "false")
+        patch.delenv(PLOTS_VARIABLE)
         yield
 
 

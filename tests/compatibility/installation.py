@@ -9,6 +9,8 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from tests.support.environment import make_clean_environment
+
 CAMERA = "TinyCam2"
 SMALL_CAMERA = "NoScaleCam"
 MOSAIC_CAMERA = "TestCam205"
@@ -24,7 +26,7 @@ class Installation:
         self.source: Path | None = None
         """Folder with the code of another release; None for this one."""
 
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("RAPID_")} | {
+        self.environment = make_clean_environment() | {
             "RAPID_CAMERA": CAMERA,
             "RAPID_CAMERA_PATH": str(folder / "cameras"),
             "RAPID_PIPELINE_PATH": str(folder / "pipelines"),

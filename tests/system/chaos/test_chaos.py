@@ -38,6 +38,7 @@ def test_only_bounded_keys_may_remain_in_an_idle_job_queue():
 
 @pytest.mark.slow("nine kinds of events that last for seconds, and a head that starts anew")
 @pytest.mark.timeout(600)
+@pytest.mark.usefixtures("with_plots")
 def test_a_short_night_of_site_events_is_accounted_for(tmp_path, monkeypatch, cold_start):
     # The roles must inherit the night's reduced rights, which those from the fork server would not.
     use_light_pipelines(tmp_path / "pipelines", monkeypatch)
@@ -59,6 +60,7 @@ def test_a_short_night_of_site_events_is_accounted_for(tmp_path, monkeypatch, co
 
 @pytest.mark.slow("twenty kills and six frozen processes, one after the other")
 @pytest.mark.timeout(600)
+@pytest.mark.usefixtures("with_plots")
 def test_a_short_night_of_faults_is_accounted_for(tmp_path, monkeypatch):
     run_rapid("--version")  # This starts the fork server before the night gives up rights that other tests need.
     use_light_pipelines(tmp_path / "pipelines", monkeypatch)

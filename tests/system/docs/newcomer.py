@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from functools import cached_property
 from pathlib import Path
 
+from tests.support.environment import make_clean_environment
 from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.waiting import wait_until
 from tests.system.docs.pages import ROOT, SHELL, read_blocks, split_plain_command
@@ -58,7 +59,7 @@ class Newcomer:
         self.home, self.folder = home, home / "site"
         self.folder.mkdir(parents=True)
         self.transcript: dict[str, str] = {}
-        self.variables = {name: value for name, value in os.environ.items() if not name.startswith("RAPID_")} | {
+        self.variables = make_clean_environment() | {
             "PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}",
             "PWD": str(self.folder),
             "RAPID_HOST": "127.0.0.1",

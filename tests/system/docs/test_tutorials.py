@@ -15,6 +15,7 @@ def test_a_tutorial_gives_what_it_promises(tmp_path, name):
 
 
 @pytest.mark.slow("starts the whole system from a shell, as in production")
+@pytest.mark.usefixtures("with_plots")
 def test_the_readme_leads_to_a_verdict_and_every_missing_picture_has_a_reason(tmp_path):
     (lines,) = shell_blocks("README.md")
     user = Newcomer(tmp_path)

@@ -13,8 +13,6 @@ from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.indi import CAMERA, FOCUSER, run_indi
 from tests.support.waiting import TIMEOUT_S, wait_until
 
-pytestmark = pytest.mark.usefixtures("without_plots")
-
 SCRIPT = Path(__file__).parents[3] / "docs/examples/keep_focus.sh"
 SLOPE = -2500
 """Drift of best focus [steps/°C]."""

@@ -4,15 +4,12 @@ from datetime import datetime
 
 import numpy as np
 import psutil
-import pytest
 
 from rapid.board.next_visit import store
 from rapid.board.next_visit.models import NextVisit
 from rapid.stores.calibs.store import CalibStore
 from tests.support.night import make_plan, take_all
 from tests.support.waiting import wait_until
-
-pytestmark = pytest.mark.usefixtures("without_plots")
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 

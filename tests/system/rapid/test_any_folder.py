@@ -19,8 +19,6 @@ from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.small_cameras import make_sky
 from tests.support.waiting import TIMEOUT_S, wait_until
 
-pytestmark = pytest.mark.usefixtures("without_plots")
-
 DUSK = datetime.fromisoformat("2026-11-21T01:00:00")
 HEADER = {"INSTRUME": "Small", "FILTER": "R", "XPIXSZ": 9.0, "FOCALLEN": 2000.0, "EGAIN": 1.0, "RDNOISE": 5.0}
 HEADER |= {"XBINNING": 1, "YBINNING": 1, "SITELAT": -30.0, "SITELONG": -70.0}

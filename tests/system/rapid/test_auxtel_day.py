@@ -59,6 +59,7 @@ def find_picture(folder, channel, summary):
 
 
 @pytest.mark.slow("simulates and processes a day")
+@pytest.mark.usefixtures("with_plots")
 def test_the_day_pages_nobody_and_each_added_fault_gives_one_alert(tmp_path):
     truths, n_ordinary = simulate(tmp_path)
     (tmp_path / "tv").mkdir()

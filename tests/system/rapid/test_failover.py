@@ -12,8 +12,6 @@ from tests.support.night import adopt_small_camera, make_plan, take_all
 from tests.support.waiting import wait_until
 from tests.system.rapid.conftest import Roles
 
-pytestmark = pytest.mark.usefixtures("without_plots")
-
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 
 

@@ -53,6 +53,7 @@ def read_result(roles: Roles, exposure: int) -> DetectorResult:
     return result
 
 
+@pytest.mark.usefixtures("with_plots")
 def test_a_guider_file_is_measured_and_gathered_once_though_all_roles_are_killed_and_it_comes_twice(guiders: Roles):
     kinds = ("head", "gather", "worker")
     for kind in kinds:

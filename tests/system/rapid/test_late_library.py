@@ -13,8 +13,6 @@ from tests.integration.rapid.head.calibs.small_night import DAY, RESPONSE, SKY_E
 from tests.support.fork_server import RAPID, ForkedProcess, run_rapid
 from tests.support.waiting import wait_until
 
-pytestmark = pytest.mark.usefixtures("without_plots")
-
 
 @pytest.mark.slow("starts all roles, and waits for the end of three series")
 def test_darks_of_a_later_day_and_a_master_of_another_program_reach_an_earlier_night(tmp_path):

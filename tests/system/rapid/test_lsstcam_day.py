@@ -21,7 +21,7 @@ from tests.support.waiting import wait_until
 
 SUMMIT_VALUES = ROOT / "k8s/chart/values-summit.yaml"
 
-pytestmark = [pytest.mark.timeout(2 * TIMEOUT_S), pytest.mark.usefixtures("without_plots")]
+pytestmark = pytest.mark.timeout(2 * TIMEOUT_S)
 
 
 class Day:

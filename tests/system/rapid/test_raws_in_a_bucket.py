@@ -10,8 +10,6 @@ from tests.support.light import use_light_pipelines
 from tests.support.night import make_plan, take_all
 from tests.support.s3 import serve_s3
 
-pytestmark = pytest.mark.usefixtures("without_plots")
-
 SCIENCE = {"kind": "science", "n": 2, "physical_filter": "r_57"}
 
 

@@ -3,8 +3,6 @@
 import contextlib
 from collections.abc import Iterator
 
-import pytest
-
 from rapid.board.control.store import ControlStore
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import EventKind
@@ -14,8 +12,6 @@ from rapid.system.camera import load_and_register_camera
 from tests.support.night import make_plan, take_all
 from tests.support.waiting import wait_until
 from tests.system.rapid.test_small_installation import start_roles
-
-pytestmark = pytest.mark.usefixtures("without_plots")
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 

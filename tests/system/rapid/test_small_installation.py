@@ -6,15 +6,12 @@ import signal
 import sqlite3
 from pathlib import Path
 
-import pytest
 import redis
 
 from rapid.board.dispatch.models import EventKind
 from rapid.stores.results.models import DetectorState
 from tests.support.night import make_plan, take_all
 from tests.support.waiting import TIMEOUT_S, wait_until
-
-pytestmark = pytest.mark.usefixtures("without_plots")
 
 SCIENCE = [{"kind": "science", "n": 1, "physical_filter": "r_57"}]
 

@@ -19,7 +19,11 @@ from tests.support.s3 import serve_s3
 from tests.support.silent_disk import mounted, suspended
 from tests.support.waiting import TIMEOUT_S, wait_until
 
-pytestmark = [pytest.mark.slow("a store counts as silent after seconds"), pytest.mark.timeout(600)]
+pytestmark = [
+    pytest.mark.slow("a store counts as silent after seconds"),
+    pytest.mark.timeout(600),
+    pytest.mark.usefixtures("with_plots"),  # Their process uses the stores too, and could delay a stop.
+]
 
 
 class RunningNight:

@@ -156,6 +156,7 @@ def test_the_server_has_the_row_and_the_picture_of_each_camera(summit, camera, c
 
 @pytest.mark.timeout(3600)
 @pytest.mark.skipif(find_skip_reason() is not None, reason=str(find_skip_reason()))
+@pytest.mark.usefixtures("with_plots")
 def test_rubintv_shows_our_night_on_every_page(tmp_path: Path, monkeypatch):
     from tests.integration.rapid.publish.rubintv_pages import walk_through
 

@@ -27,6 +27,7 @@ from rapid.stores.results.store import open_results
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import make_plan
 from tests.compatibility.installation import Installation
+from tests.support.environment import make_clean_environment
 from tests.support.fork_server import ForkedProcess, run_rapid
 from tests.support.small_cameras import make_sky
 from tests.support.waiting import wait_until
@@ -71,7 +72,7 @@ def run_judge(folder: Path, *arguments: str, variables: dict | None = None, **st
     """Run the command in a folder, and check that it leaves no file there or in its temporary folder."""
     temporary = folder.with_name(f"{folder.name}-tmp")
     temporary.mkdir(exist_ok=True)
-    environment = {name: value for name, value in os.environ.items() if not name.startswith("RAPID_")}
+    environment = make_clean_environment()
     before = sorted(folder.rglob("*"))
     environment |= {"TMPDIR": str(temporary), "TERM": "xterm"} | (variables or {})
     process = run_rapid("judge", "--workers", "1", *arguments, cwd=folder, env=environment, text=False, **streams)

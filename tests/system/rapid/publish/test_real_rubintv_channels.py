@@ -55,7 +55,7 @@ def folder(tmp_path_factory):
 
 
 @pytest.fixture(scope="module")
-def s3(folder) -> Iterator[S3Server]:
+def s3(folder, with_plots) -> Iterator[S3Server]:
     """A server whose bucket has the nights of all cameras."""
     install(EXAMPLES / "allsky_quicklook", folder / "site-packages", folder)
     (folder / "LSSTCam.yaml").write_text(summit_nights.LSSTCAM_DEFINITION)

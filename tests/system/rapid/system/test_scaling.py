@@ -14,8 +14,6 @@ from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from tests.support.waiting import TIMEOUT_S
 
-pytestmark = pytest.mark.usefixtures("without_plots")
-
 CAMERA = "LSSTComCam"
 
 

@@ -12,8 +12,6 @@ from replay.simulated.night import NightSimulator, directory_sink
 from tests.support.night import adopt_small_camera, make_plan
 from tests.support.waiting import TIMEOUT_S
 
-pytestmark = pytest.mark.usefixtures("without_plots")
-
 BLOCKS = [
     {"kind": "bias", "n": 4},
     {"kind": "focus_sweep", "positions_mm": [-0.9, -0.5, -0.1, 0.3, 0.7], "physical_filter": "r_57"},
