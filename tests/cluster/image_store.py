@@ -16,7 +16,7 @@ from tests.cluster.image import LAYERS, Image, build, image_of_program
 from tests.run_all import ROOT
 
 STORE = LAYERS.with_name("containerd")
-EARLIER_COMMIT = "354c2a43"
+EARLIER_COMMIT = "1ca9a94a"
 NEW, EARLIER, SLOW, BROKEN = (
     f"ghcr.io/rapid-analysis/rapid:{tag}" for tag in ("0.6.0", EARLIER_COMMIT, "slow", "broken")
 )

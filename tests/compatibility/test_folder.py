@@ -188,8 +188,9 @@ def test_calibs_and_calibrated_images_have_their_pixels(folder, tmp_path):
         "4b31ace8/small",
         "4b31ace8/imported",
         *(f"{commit}/{name}" for commit in COMMITS[5:] for name in ("small", "imported", "mosaic")),
-        "354c2a43/calibs",
-        "354c2a43/spectrum",
+        *(f"{commit}/{name}" for commit in COMMITS[6:] for name in ("calibs", "spectrum")),
+        "1ca9a94a/late_master/waiting",
+        "1ca9a94a/late_master/expired",
     ],
 )
 def test_stored_verdicts_keep_their_grades_and_sentences(folder, tmp_path):

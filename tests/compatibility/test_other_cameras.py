@@ -15,10 +15,12 @@ from tests.compatibility.archives import unpack
 from tests.compatibility.installation import MOSAIC_CAMERA, SMALL_CAMERA, Installation, open_installation
 from tests.compatibility.offers import COMMITS
 from tests.compatibility.read_folder import DAY_OBS, find_lost, read_other_nights, run_command
+from tests.compatibility.write_admissions import LAB_CAMERA, find_next_calibs
 from tests.compatibility.write_calibs import describe_calibs
 from tests.support.fork_server import ForkedProcess
 
 INTERRUPTED_NIGHT = "20261122"
+SINCE_0_5_0 = COMMITS[COMMITS.index("354c2a43") :]
 
 
 @pytest.fixture(params=COMMITS[COMMITS.index("4b31ace8") :])
@@ -74,30 +76,56 @@ def test_a_season_keeps_its_measurements_and_grades_and_its_interrupted_night_is
     assert list_grades(now[INTERRUPTED_NIGHT]) == ["good"] * 6 + ["bad"] * 3
 
 
-def test_a_night_that_was_left_due_is_settled_as_its_own_release_would_have(tmp_path):
-    with closing(open_results(shutil.copy(unpack("354c2a43") / "small/data/results.sqlite", tmp_path))) as results:
+@pytest.mark.parametrize("commit", SINCE_0_5_0)
+def test_a_night_that_was_left_due_is_settled_as_its_own_release_would_have(commit, tmp_path):
+    with closing(open_results(shutil.copy(unpack(commit) / "small/data/results.sqlite", tmp_path))) as results:
         assert DueStore(results.engine).is_due(NightKey(SMALL_CAMERA, "prompt", int(INTERRUPTED_NIGHT)))
 
-    then, now = read_then_and_now("small", tmp_path, "354c2a43")
+    then, now = read_then_and_now("small", tmp_path, commit)
     for night in then:
         assert list_changes(then[night], now[night]) == []
         assert list_grades(now[night]) == list_grades(then[night])
     assert list_grades(now[INTERRUPTED_NIGHT]) == ["good"] * 6 + ["bad"] * 3
 
 
-def test_calibs_of_every_origin_and_state_keep_their_records_tables_and_pixels(tmp_path):
-    folder = shutil.copytree(unpack("354c2a43") / "calibs", tmp_path / "calibs")
+@pytest.mark.parametrize("commit", SINCE_0_5_0)
+def test_calibs_of_every_origin_and_state_keep_their_records_tables_and_pixels(commit, tmp_path):
+    folder = shutil.copytree(unpack(commit) / "calibs", tmp_path / "calibs")
     then = json.loads((folder / "answers.json").read_text())
     assert {calib["state"] for calib in then.values()} == {"certified", "rejected", "withdrawn"}
     assert list(find_lost(then, describe_calibs(folder / "data"), "")) == []
 
 
-def test_a_spectrum_keeps_its_measurements(tmp_path):
-    folder = unpack("354c2a43") / "spectrum"
+@pytest.mark.parametrize("commit", SINCE_0_5_0)
+def test_a_spectrum_keeps_its_measurements(commit, tmp_path):
+    folder = unpack(commit) / "spectrum"
     with closing(open_results(shutil.copy(folder / "data/results.sqlite", tmp_path))) as results:
-        (summary,) = results.summaries("LATISS")
+        summaries = results.summaries("LATISS")
+    assert len(summaries) == {"354c2a43": 1}.get(commit, 4)
+    summary = summaries[0]
     assert summary.metrics["spectrum_snr_median_median"] > 10
     assert list(find_lost(json.loads((folder / "answers.json").read_text()), summary.metrics, "")) == []
+
+
+def test_graded_spectra_keep_their_grades_and_causes(tmp_path):
+    folder = shutil.copytree(unpack("1ca9a94a") / "spectrum", tmp_path / "spectrum")
+    system = open_installation(folder, str(folder / "cameras/LATISS.yaml"))
+    then = json.loads((folder / "report.json").read_text())["exposures"]
+    now = json.loads(run_command(system, f"night report {DAY_OBS} --json"))["exposures"]
+
+    assert [exposure["grade"] for exposure in then] == ["good", "good", "good", "bad"]
+    for field in ("grade", "cause", "fwhm", "transparency"):
+        assert [exposure[field] for exposure in now] == pytest.approx([exposure[field] for exposure in then])
+
+
+def test_masters_of_every_standing_keep_their_records_and_their_use(tmp_path):
+    folder = shutil.copytree(unpack("1ca9a94a") / "admissions", tmp_path / "admissions")
+    then = json.loads((folder / "answers.json").read_text())
+    standings = {calib["admission"]["standing"] for calib in then["calibs"].values()}
+    assert standings == {"admitted", "spare", "unconfirmed", "provisional", "decided"}
+
+    assert list(find_lost(then["calibs"], describe_calibs(folder, LAB_CAMERA), "")) == []
+    assert find_next_calibs(folder, then["next_exposure"]) == then["next_calibs"]
 
 
 def test_a_part_of_a_mosaic_keeps_its_measurements_and_shows_the_sky_that_was_measured(tmp_path):

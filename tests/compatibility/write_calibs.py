@@ -22,12 +22,12 @@ SKY = [{"kind": "science", "n": 1, "physical_filter": name} for name in ("r_57",
 BLOCKS = [{"kind": "bias", "n": 6}, {"kind": "dark", "n": 3, "exposure_time_s": 30}, FLATS, *SKY, *TRANSFER_CURVE, *SKY]
 
 
-def describe_calibs(data: Path) -> dict[str, dict]:
+def describe_calibs(data: Path, camera: str = CALIB_CAMERA) -> dict[str, dict]:
     """Return the record, the table and the statistics of the pixels of each calib, by its id."""
     descriptions = {}
     with contextlib.closing(open_results(str(data / "results.sqlite"))) as results:
         store = CalibStore(data / "calibs", results)
-        for record in results.calibs(CALIB_CAMERA, state=None):
+        for record in results.calibs(camera, state=None):
             calib = store.load(record)
             descriptions[record.calib_id] = record.model_dump(mode="json") | {"table": calib.table}
             if calib.image is not None:

@@ -8,7 +8,8 @@ It works as operators do, through the command line and HTTP, so that it runs in 
 two detectors of 125 x 124 pixels: calibrations are taken, built and certified, the sky is seen through them, and all that
 people leave behind is there too. The subfolder ``small`` has three nights of a one-CCD camera without a pixel scale,
 ``mosaic`` has some CCDs of a large camera, ``imported`` has a night of LSSTComCam from ConsDB's tables, and ``donuts`` has the
-stamps of one of LSSTCam's corners. ``calibs`` has calibs of every origin and state, and ``spectrum`` has a night of LATISS.
+stamps of one of LSSTCam's corners. ``calibs`` has calibs of every origin and state, ``admissions`` has masters of every
+standing, and ``spectrum`` has a night of LATISS. ``played`` is one of the recorded nights, as this tree has accepted it.
 """
 
 import argparse
@@ -20,15 +21,23 @@ from pathlib import Path
 
 import batoid
 import numpy as np
-import redis
 
 from payloads.focus.joint_documents import STAMPS_PRODUCT
 from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.store import open_results
+from replay.checking.golden_nights import NIGHTS
 from tests.compatibility.installation import CAMERA, Installation
+from tests.compatibility.write_admissions import write_admissions
 from tests.compatibility.write_calibs import write_calibs
-from tests.compatibility.write_nights import post, write_part_of_mosaic, write_season, write_spectrum
+from tests.compatibility.write_nights import (
+    keep_board,
+    post,
+    remove_unstored,
+    write_part_of_mosaic,
+    write_season,
+    write_spectrum,
+)
 from tests.integration.rapid.importing.test_import import CCDS, QUICKLOOK, VISIT1, write_table
 from tests.support.corner_frames import corner_frames
 from tests.support.waiting import wait_until
@@ -99,13 +108,6 @@ def cut_off(folder: Path, exposure_id: int) -> None:
     (damaged / f"{damaged.name}_R22_S11.fits").write_bytes(content[: len(content) // 2])
 
 
-def keep_board(url: str) -> None:
-    """Let nothing on the board expire: the folder is opened months later."""
-    with redis.Redis.from_url(url) as client:
-        for key in client.scan_iter():
-            client.persist(key)
-
-
 def save_calib_pixels(data: Path) -> None:
     """Save beside each calib the pixels that this release reads from it, for a later one to compare with."""
     with contextlib.closing(open_results(str(data / "results.sqlite"))) as results:
@@ -118,11 +120,7 @@ def save_calib_pixels(data: Path) -> None:
 
 def leave_out(folder: Path) -> None:
     """Remove what is no stored format, or can be had anew."""
-    for name in ("data/logs", "later/truth", "truth"):
-        shutil.rmtree(folder / name)
-    for path in (folder / "data/valkey").iterdir():
-        if path.is_file():
-            path.unlink()
+    remove_unstored(folder, ["later/truth", "truth"], keeps_job_queue=True)
     for raws in (folder / f"raws/{DAY_OBS}").iterdir():
         if int(raws.name[-6:]) not in {FIRST_OF_NIGHT, FIRST_OF_NIGHT + 1}:
             shutil.rmtree(raws)  # calibrations are built, their raws in the archive; so is the damaged one
@@ -203,6 +201,8 @@ if __name__ == "__main__":
     write_season(wanted / "small")
     write_part_of_mosaic(wanted / "mosaic")
     write_calibs(wanted / "calibs")
+    write_admissions(wanted / "admissions")
     write_spectrum(wanted / "spectrum")
+    shutil.copytree(NIGHTS / "ocs_session", wanted / "played")
     write_imported_night(wanted / "imported")
     write_donut_stamps(wanted / "donuts")

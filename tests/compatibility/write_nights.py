@@ -1,4 +1,4 @@
-"""Write the further nights of a release's folder: a small telescope's season, some CCDs of a mosaic, and a spectrum."""
+"""Write the further nights of a release's folder: a small telescope's season, some CCDs of a mosaic, and spectra."""
 
 import contextlib
 import json
@@ -12,13 +12,16 @@ from pathlib import Path
 import httpx
 import numpy as np
 import psutil
+import redis
 from astropy.io import fits
 
 from rapid.stores.results.store import ResultsStore, open_results
-from tests.compatibility.installation import MOSAIC_CAMERA, SMALL_CAMERA, TOKEN, open_installation
+from tests.compatibility.installation import MOSAIC_CAMERA, SMALL_CAMERA, TOKEN, Installation, open_installation
 from tests.support.small_cameras import make_sky
 from tests.support.waiting import TIMEOUT_S, wait_until
 
+SHAPE = (300, 400)
+OFFSET_ADU = 1000
 SKY_ADU = 400
 """The sky of `make_sky`."""
 
@@ -44,7 +47,8 @@ SPECTRUM_PLAN = """\
 day_obs: 20261120
 stars_per_detector: 1
 blocks:
-  - {kind: science, n: 1, physical_filter: empty~holo4_003}
+  - &clear {kind: science, n: 3, physical_filter: empty~holo4_003, seeing_arcsec: 1.1, standard_star: {magnitude: 8.7}}
+  - {<<: *clear, n: 1, transparency: 0.2}
 """
 
 
@@ -53,19 +57,37 @@ def post(url: str, document: dict) -> None:
     httpx.post(url, json=document, headers={"Authorization": f"Bearer {TOKEN}"}, timeout=TIMEOUT_S).raise_for_status()
 
 
+def keep_board(url: str) -> None:
+    """Let nothing on the board expire: the folder is opened months later."""
+    with redis.Redis.from_url(url) as client:
+        for key in client.scan_iter():
+            client.persist(key)
+
+
+def find_target(day_obs: int) -> tuple[str, float, float]:
+    """Return the name, the right ascension and the declination [deg] of a night's target."""
+    return ("M 33", 23.46, 30.66) if day_obs == INTERRUPTED_NIGHT else ("M 31", 10.68, 41.27)
+
+
 def write_raw(folder: Path, day_obs: int, index: int, *, fwhm_px: float = 3.5, transparency: float = 1.0) -> None:
-    """Write a raw of a camera whose headers give no pixel scale."""
-    target, ra_deg, dec_deg = ("M 33", 23.46, 30.66) if day_obs == INTERRUPTED_NIGHT else ("M 31", 10.68, 41.27)
+    """Write a raw of the night's target."""
+    _, ra_deg, _ = find_target(day_obs)
+    rng = np.random.default_rng([day_obs, index])
+    clear = make_sky(SHAPE, n_stars=40, fwhm_px=fwhm_px, seed=round(ra_deg))
+    light = rng.binomial(clear.astype(int), transparency) + rng.poisson(SKY_ADU * (1 - transparency), clear.shape)
+    deliver_image(folder, rng.normal(light + OFFSET_ADU, 5), day_obs, index, "LIGHT")
+
+
+def deliver_image(folder: Path, image: np.ndarray, day_obs: int, index: int, image_type: str) -> None:
+    """Write an image [ADU] as the raw of a camera whose headers give no pixel scale."""
+    target, ra_deg, dec_deg = find_target(day_obs)
     header = {
-        "INSTRUME": SMALL_CAMERA, "IMAGETYP": "LIGHT", "DATE-OBS": f"2026-11-{day_obs % 100}T22:{10 + 2 * index}:03",
+        "INSTRUME": SMALL_CAMERA, "IMAGETYP": image_type, "DATE-OBS": f"2026-11-{day_obs % 100}T22:{10 + 2 * index}:03",
         "EXPTIME": 60.0, "FILTER": "r", "OBJECT": target, "RA": ra_deg, "DEC": dec_deg, "EGAIN": 1.3, "FOCUSPOS": 5200,
         "SITELAT": "28 18 00", "SITELONG": "-16 30 36",
     }  # fmt: skip
-    rng = np.random.default_rng([day_obs, index])
-    clear = make_sky((300, 400), n_stars=40, fwhm_px=fwhm_px, seed=round(ra_deg))
-    light = rng.binomial(clear.astype(int), transparency) + rng.poisson(SKY_ADU * (1 - transparency), clear.shape)
-    image = rng.normal(light + 1000, 5).clip(0, 65_535).astype(np.uint16)
-    fits.PrimaryHDU(image, fits.Header(list(header.items()))).writeto(folder / "new.fits")
+    counts = image.clip(0, 65_535).astype(np.uint16)
+    fits.PrimaryHDU(counts, fits.Header(list(header.items()))).writeto(folder / "new.fits")
 
     # With a recent time, a raw that is out of order would mean that the camera's clock was set back.
     written_s = datetime.fromisoformat(header["DATE-OBS"] + "Z").timestamp() + header["EXPTIME"]
@@ -79,14 +101,19 @@ def wait_for_summaries(results: ResultsStore, camera: str, day_obs: int, n_expos
     return sorted(summary.exposure for summary in results.summaries(camera, day_obs=day_obs))
 
 
-def write_season(folder: Path) -> None:
-    """Write two nights of one target with an observer's grades and limit, and an interrupted night of another."""
+def open_small_telescope(folder: Path) -> Installation:
+    """Return an installation without raws, whose camera is defined from one."""
     system = open_installation(folder, SMALL_CAMERA)
     write_raw(folder, 20261120, 0)
     with contextlib.chdir(folder / "cameras"):
         system.rapid("camera", "new", folder / "raws")
     (folder / "raws/20261120_000.fits").unlink()
+    return system
 
+
+def write_season(folder: Path) -> None:
+    """Write two nights of one target with an observer's grades and limit, and an interrupted night of another."""
+    system = open_small_telescope(folder)
     with system.running() as display, contextlib.closing(open_results(str(folder / "data/results.sqlite"))) as results:
         exposures = {}
         for day_obs, fwhms_px in FWHMS_PX.items():
@@ -133,28 +160,31 @@ def write_part_of_mosaic(folder: Path) -> None:
 
 
 def write_spectrum(folder: Path) -> None:
-    """Write a night of a smaller LATISS, with one spectrum."""
+    """Write a night of a smaller LATISS, with three clear spectra and one in cloud."""
     system = open_installation(folder, "LATISS")
-    (folder / "cameras/LATISS.yaml").write_text("base: LATISS\nscale_down: 8\n")
+    (folder / "cameras/LATISS.yaml").write_text("base: LATISS\nscale_down: 4\n")
     system.environment["RAPID_CAMERA"] = str(folder / "cameras/LATISS.yaml")
     (folder / "plan.yaml").write_text(f"camera: {system.environment['RAPID_CAMERA']}\n{SPECTRUM_PLAN}")
     system.rapid("replay", "simulate", folder / "plan.yaml", "--out", folder)
 
-    (raw,) = folder.glob("raws/**/*.fits")
-    with fits.open(raw, mode="update") as hdus:
-        for name in ("Segment13", "Segment03"):
-            columns = np.arange(hdus[name].data.shape[1])
-            hdus[name].data[:250] += np.rint(2000 * np.exp(-((columns - 30) ** 2) / 18)).astype(np.int32)
-
     with system.running(), contextlib.closing(open_results(str(folder / "data/results.sqlite"))) as results:
-        wait_for_summaries(results, "LATISS", 20261120, 1)
+        wait_for_summaries(results, "LATISS", 20261120, 4)
+        (folder / "report.json").write_text(system.rapid("night", "report", 20261120, "--json"))
         (folder / "answers.json").write_text(json.dumps(results.summaries("LATISS")[0].metrics, indent=1))
+    for picture in folder.rglob("*.monitor.jpg"):  # They would be a fifth of the archive.
+        picture.unlink()
     remove_unstored(folder, ["raws", "truth"])
 
 
-def remove_unstored(folder: Path, subfolders: Iterable[str]) -> None:
+def remove_unstored(folder: Path, subfolders: Iterable[str], *, keeps_job_queue: bool = False) -> None:
     """Remove the logs, the job queue and some more subfolders, and put the whole database into one file."""
     with contextlib.closing(sqlite3.connect(folder / "data/results.sqlite")) as connection:
         connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")
-    for name in ("data/logs", "data/valkey", *subfolders):
+    for name in ("data/logs", *subfolders):
         shutil.rmtree(folder / name)
+
+    if not keeps_job_queue:
+        shutil.rmtree(folder / "data/valkey")
+    for path in folder.glob("data/valkey/*"):
+        if path.is_file():  # The queue's data are in a subfolder.
+            path.unlink()
