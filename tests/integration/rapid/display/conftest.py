@@ -67,7 +67,7 @@ def url(stage: Stage, serve: Callable[[DisplaySettings], str]) -> str:
     return serve(stage.settings)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="package")
 def empty_display(tmp_path_factory: pytest.TempPathFactory) -> Iterator[str]:
     """The URL of a display with an empty job queue and store, shared by all tests that change nothing."""
     with open_stage(tmp_path_factory.mktemp("empty")) as stage, serve_display(stage.settings) as url:

@@ -1,6 +1,6 @@
 """Tests of the display's HTTP routes for the control state."""
 
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +21,7 @@ from schemathesis.specs.openapi.checks import (
 
 from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
+from tests.integration.rapid.display.stage import serve_display
 from tests.support.waiting import TIMEOUT_S
 
 TOKEN = "a-long-enough-token"
@@ -28,11 +29,13 @@ BEARER = {"Authorization": f"Bearer {TOKEN}", "X-Rapid-User": "ann"}
 JSON = {"Content-Type": "application/json"}
 
 
-def app_on(url: str, folder: Path, **given: Any) -> FastAPI:
+def make_settings(url: str, folder: Path, **given: Any) -> DisplaySettings:
     options = {"camera": "LSSTCam", "redis_url": url, "token": SecretStr(TOKEN)} | given
-    return create_app(
-        DisplaySettings(results_url=str(folder / "results.sqlite"), products_url=str(folder / "products"), **options)
-    )
+    return DisplaySettings(results_url=str(folder / "results.sqlite"), products_url=str(folder / "products"), **options)
+
+
+def app_on(url: str, folder: Path, **given: Any) -> FastAPI:
+    return create_app(make_settings(url, folder, **given))
 
 
 @pytest.fixture(scope="module")
@@ -212,9 +215,16 @@ CHECKS = [
 ]
 
 
+@pytest.fixture
+def display_url(valkey, client, tmp_path) -> Iterator[str]:
+    """A display that ends with its test. Schemathesis would keep an application running until the process ends."""
+    with serve_display(make_settings(valkey.url, tmp_path)) as url:
+        yield url
+
+
 @pytest.mark.slow("forty requests, good and bad, to each of twelve routes")
-def test_every_response_conforms_to_the_openapi_document(valkey, client, tmp_path):
-    schema = schemathesis.openapi.from_asgi("/openapi.json", app_on(valkey.url, tmp_path))
+def test_every_response_conforms_to_the_openapi_document(display_url):
+    schema = schemathesis.openapi.from_url(f"{display_url}/openapi.json", timeout=TIMEOUT_S)
     fuzzed = set()
     # Of the request routes, fuzz only the collection, because the others block for as long as a parameter says.
     paths = "^/api/((control|patterns|access|exclusions)|requests$)"
@@ -226,7 +236,7 @@ def test_every_response_conforms_to_the_openapi_document(valkey, client, tmp_pat
         @given(case=strategy)
         def answers(case: schemathesis.Case) -> None:
             case.headers = {**(case.headers or {}), **BEARER}
-            case.validate_response(case.call(), checks=CHECKS)
+            case.validate_response(case.call(timeout=TIMEOUT_S), checks=CHECKS)
 
         answers()
         fuzzed.add(f"{operation.method.upper()} {operation.path}")
