@@ -18,9 +18,9 @@ from tests.compatibility.simulated_raws import PLANS, describe_raws
 TABLE_BIAS_ADU = 26_500
 
 
-@pytest.fixture(autouse=True)
+@pytest.fixture
 def former_saturation(monkeypatch):
-    """Use LSSTCam's definition of then, which took saturation levels in ADU with their bias for electrons."""
+    """Use LSSTCam's definition up to version 0.5.0, which took saturation levels in ADU with their bias for electrons."""
 
     def find_truth(detector, seed):
         amps = [
@@ -42,6 +42,7 @@ def former_saturation(monkeypatch):
         pytest.param("LSSTComCam", 0, 24743.9225, 1244.6343, id="focus and motion behind known optics"),
     ],
 )
+@pytest.mark.usefixtures("former_saturation")
 def test_an_earlier_recording_gives_the_same_pixels(name, place, mean_adu, scatter_adu):
     recording = read_recording(unpack("2e0fdabf") / "simulated" / name)
     camera, exposure = recording.camera(), list(recording.exposures.values())[place]
@@ -60,7 +61,9 @@ def test_an_earlier_recording_gives_the_same_pixels(name, place, mean_adu, scatt
 
 @pytest.mark.parametrize("commit", ["780951ec", "354c2a43", "1ca9a94a"])
 @pytest.mark.parametrize("camera", PLANS)
-def test_a_simulated_night_of_a_rubin_camera_gives_the_same_names_headers_and_pixels(camera, commit):
+def test_a_simulated_night_of_a_rubin_camera_gives_the_same_names_headers_and_pixels(camera, commit, request):
+    if commit in {"780951ec", "354c2a43"}:
+        request.getfixturevalue("former_saturation")
     if camera == "LSSTCam":
         pytest.importorskip("batoid")
         pytest.importorskip("danish")
