@@ -67,7 +67,7 @@ RUN_TESTS := PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python tests/core_minutes.py 
 test: install ## The static checks, and a short selection of tests that uses every feature once
 	@$(RUN_TESTS) $(ARGS)
 
-test-long: install ## All tests that `make test` leaves out
+test-long: install ## All tests that `make test` leaves out (ARGS=--share=3 runs one share of them)
 	@$(RUN_TESTS) --long $(ARGS)
 
 stack-test: $(if $(TS_WEP_CHECKOUT),install) ## The proofs beside LSST's Science Pipelines, whose environment is made once a machine (11 GB in /opt/stack)

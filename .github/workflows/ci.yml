@@ -2,8 +2,6 @@ name: CI
 
 on:
   push:
-    branches: [main]
-    tags: ["v*"]
   pull_request:
 
 permissions:
@@ -26,13 +24,18 @@ jobs:
           python-version: "3.11"
       - run: make quick
 
+  # Together with the job `manual`, this runs what `.ci/run` does, but with every share of the long tests.
   test:
+    strategy:
+      fail-fast: false
+      matrix:
+        share: [common, 1, 2, 3, 4, 5, 6, 7, 8]
     runs-on: ubuntu-24.04
     # The tests install Debian's servers and browser, which needs root and Debian's package names.
     container:
       image: docker.io/library/python:3.11-bookworm
       options: --init --shm-size=2g
-    timeout-minutes: 120
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
         with:
@@ -45,13 +48,17 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run
+      - if: matrix.share == 'common'
+        run: make test
+      - run: make test-long ARGS=--share=${{ matrix.share }}
+      - if: matrix.share == 'common'
+        run: make edges ARGS="--quick --if-changed"
       - name: Check that the tests of the chart had Helm
         run: ~/.cache/rapid-programs/bin/helm version
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:
-          name: test-times
+          name: test-times-${{ matrix.share }}
           path: build/test-times
 
   wheel:

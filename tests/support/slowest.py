@@ -11,7 +11,7 @@ time of a file also includes processes that outlive a test, such as servers, the
 import contextlib
 import csv
 import os
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -28,10 +28,12 @@ IS_LAST_OF_FILE = pytest.StashKey[bool]()
 
 @dataclass
 class Duration:
-    """The duration of one test."""
+    """The duration of one test, or of those of a file."""
 
     wall_s: float = 0.0
     cpu_s: float = 0.0
+    n_tests: int = 0
+    """The number of tests that have run, without skipped ones."""
     reason: str = ""
     file_cpu_s: float = 0.0
     """For the last test of a file, the CPU time of the whole file."""
@@ -77,14 +79,15 @@ def pytest_runtest_makereport(item: pytest.Item) -> Iterator[None]:
     return report
 
 
-def write_times(path: Path, durations: Iterable[tuple[str, float, float]]) -> None:
-    """Write names with their wall and CPU seconds as CSV, the largest CPU time first."""
+def write_times(path: Path, durations: dict[str, Duration]) -> None:
+    """Write durations with their names as CSV, the largest CPU time first."""
     path.parent.mkdir(parents=True, exist_ok=True)
     with path.open("w", newline="", encoding="utf-8") as file:
-        writer = csv.writer(file)
-        writer.writerow(("core_s", "wall_s", "name"))
-        for name, wall_s, cpu_s in sorted(durations, key=lambda duration: -duration[2]):
-            writer.writerow((f"{cpu_s:.2f}", f"{wall_s:.2f}", name))
+        writer = csv.writer(file, lineterminator="\n")
+        writer.writerow(("core_s", "wall_s", "n_tests", "name"))
+        for name, duration in sorted(durations.items(), key=lambda entry: -entry[1].cpu_s):
+            if duration.n_tests:  # The cost of skipped tests is unknown.
+                writer.writerow((f"{duration.cpu_s:.2f}", f"{duration.wall_s:.2f}", duration.n_tests, name))
 
 
 class Slowest:
@@ -96,6 +99,8 @@ class Slowest:
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         duration = self.tests.setdefault(report.nodeid, Duration())
         duration.wall_s += report.duration
+        if report.when == "call" and not report.skipped:
+            duration.n_tests = 1
         if report.when == "teardown":
             properties = dict(report.user_properties)
             duration.cpu_s, duration.reason = properties["cpu_s"], properties["reason"]
@@ -109,8 +114,9 @@ class Slowest:
             total = files.setdefault(name.partition("::")[0], Duration())
             total.wall_s += duration.wall_s
             total.cpu_s += duration.file_cpu_s
-        for file_name, durations in (("tests.csv", self.tests), ("files.csv", files)):
-            write_times(folder / file_name, ((name, one.wall_s, one.cpu_s) for name, one in durations.items()))
+            total.n_tests += duration.n_tests
+        write_times(folder / "tests.csv", self.tests)
+        write_times(folder / "files.csv", files)
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
         if not self.tests:
