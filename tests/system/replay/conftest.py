@@ -35,3 +35,8 @@ def make_night(blocks: list[dict], *, extra=(), **plan_fields: object) -> Record
 def empty_folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """Return the path of a folder that does not exist yet."""
     return tmp_path_factory.mktemp("replay") / "system"
+
+
+@pytest.fixture(scope="module", autouse=True)
+def _default_plots(with_plots: None) -> None:
+    """Leave the choice to the replay. It draws plots only for incidents and load tests, whose invariants then check them."""

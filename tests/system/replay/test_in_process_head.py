@@ -5,7 +5,6 @@ import pytest
 from rapid.board.dispatch.valkey import free_port
 from rapid.errors import StoreError
 from replay.playing.system import SystemOptions, replay_night
-from tests.support.environment import PLOTS_VARIABLE
 from tests.system.replay.conftest import make_night
 
 BIAS = [{"kind": "bias", "n": 1}]
@@ -13,7 +12,6 @@ BIAS = [{"kind": "bias", "n": 1}]
 
 @pytest.mark.slow("starts the whole system twice")
 def test_one_process_replays_two_nights(mini_camera, tmp_path, monkeypatch):
-    monkeypatch.delenv(PLOTS_VARIABLE)
     for name in ("PUBLISH_RUBINTV", "RESULTS_URL", "PRODUCTS_URL"):
         monkeypatch.setenv(f"RAPID_{name}", str(tmp_path / "site" / name))
     for name in ("first", "second"):
