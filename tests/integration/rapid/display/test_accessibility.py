@@ -14,7 +14,7 @@ from pydantic import SecretStr
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
 from tests.integration.rapid.display.sample_night import write_sample_night
-from tests.integration.rapid.display.stage import DAY_OBS, Stage
+from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, Stage
 
 pytestmark = pytest.mark.browser
 
@@ -67,7 +67,7 @@ def url(stage: Stage, serve):
     NightLog(stage.results.engine).write(
         stage.camera.name, DAY_OBS, author="ann", now=stage.now, text="clouds", exposure_id=EXPOSURE + 2, flag=Flag.JUNK
     )
-    return serve(stage.settings.model_copy(update={"token": SecretStr("a-long-enough-token")}))
+    return serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
 
 
 def find_overflows(page: Page) -> list[str]:

@@ -13,11 +13,10 @@ from rapid.errors import RefusedError
 from rapid.stores.alerts.models import AlertCondition, Severity
 from rapid.stores.alerts.store import AlertStore
 from tests.integration.rapid.display.sample_night import write_sample_night, write_summary
-from tests.integration.rapid.display.stage import DAY_OBS, Stage, make_jpeg
+from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, Stage, make_jpeg
 
 pytestmark = pytest.mark.browser
 
-TOKEN = "a-long-enough-token"
 BAD = AlertCondition(
     key="exposures",
     rule="poor_exposures",

@@ -7,9 +7,10 @@ import pytest
 from pydantic import SecretStr
 
 from rapid.stores.results.models import CalibRecord, CalibState
+from tests.integration.rapid.display.stage import TOKEN
 from tests.support.waiting import TIMEOUT_S
 
-TOKEN = {"Authorization": "Bearer a-long-enough-token", "X-Rapid-User": "ann"}
+SIGNED_IN = {"Authorization": f"Bearer {TOKEN}", "X-Rapid-User": "ann"}
 
 
 @pytest.fixture
@@ -23,10 +24,10 @@ def url(stage, serve):
             version=1, path=f"{name}.fits", sha256=name, created_at=datetime.now(UTC), **changes,
         )  # fmt: skip
         stage.results.add_calib(lambda version, made=record: made.model_copy(update={"version": version}))
-    return serve(stage.settings.model_copy(update={"token": SecretStr("a-long-enough-token")}))
+    return serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
 
 
-def call(url, method, path, *, headers=TOKEN, **options):
+def call(url, method, path, *, headers=SIGNED_IN, **options):
     return httpx.request(method, f"{url}/api{path}", headers=headers, timeout=TIMEOUT_S, **options)
 
 

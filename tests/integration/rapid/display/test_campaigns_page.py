@@ -12,12 +12,11 @@ from pydantic import SecretStr
 from rapid.board.campaign.listings import open_listing
 from rapid.definitions.exposure.naming import raw_key
 from tests.integration.rapid.display.request_server_thread import RequestServerThread
-from tests.integration.rapid.display.stage import DAY_OBS, Stage
+from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, Stage
 from tests.support.waiting import BEYOND_TIMEOUT_S, TIMEOUT_S
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
 
-TOKEN = "a-long-enough-token"
 COMPARE_S = 240_000
 """Timeout of a comparison, which starts a process that has many modules to import."""
 

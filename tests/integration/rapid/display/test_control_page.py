@@ -11,12 +11,11 @@ from pydantic import SecretStr
 from rapid.board.control.store import ControlStore
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.stores.exclusions.store import ExclusionStore
+from tests.integration.rapid.display.stage import TOKEN
 from tests.support.browser import HeldRequest
 from tests.support.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.browser
-
-TOKEN = "a-long-enough-token"
 
 
 @pytest.fixture

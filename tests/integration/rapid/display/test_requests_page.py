@@ -9,12 +9,10 @@ from playwright.sync_api import Page, expect
 from pydantic import SecretStr
 
 from tests.integration.rapid.display.request_server_thread import RequestServerThread
-from tests.integration.rapid.display.stage import DAY_OBS
+from tests.integration.rapid.display.stage import DAY_OBS, TOKEN
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.browser
-
-TOKEN = "a-long-enough-token"
 
 
 @pytest.fixture

@@ -19,11 +19,11 @@ from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.settling_lease import SettlingLease
 from tests.integration.rapid.display.sample_night import write_summary
-from tests.integration.rapid.display.stage import DAY_OBS
+from tests.integration.rapid.display.stage import DAY_OBS, TOKEN
 from tests.support.features import make_features
 from tests.support.waiting import TIMEOUT_S
 
-FIRST, TOKEN = DAY_OBS * 100_000, "a-long-enough-token"
+FIRST = DAY_OBS * 100_000
 FWHMS = (1.0, 1.02, 1.04, 1.01, 1.03, 1.05, 1.0, 1.02, 1.2, 1.22, 1.24, 1.26)
 """The last four are soft, but within the packaged limit."""
 

@@ -9,10 +9,11 @@ from pydantic import SecretStr
 
 from rapid.stores.trends.search import TrendSearch
 from replay.simulated.trends import METRICS, list_channels, load_arrays, simulate
+from tests.integration.rapid.display.stage import TOKEN
 from tests.support.records import make_result
 from tests.support.waiting import TIMEOUT_S
 
-TOKEN = {"Authorization": "Bearer a-long-enough-token", "X-Rapid-User": "ann"}
+SIGNED_IN = {"Authorization": f"Bearer {TOKEN}", "X-Rapid-User": "ann"}
 
 
 @pytest.fixture
@@ -23,7 +24,7 @@ def url(stage, serve):
     values[40:, 5] += 1.0
     load_arrays(stage.results.engine, stage.camera.name, channels, [metric], lambda _: values, date(2026, 9, 1))
     TrendSearch(stage.results.engine).run(stage.camera.name)
-    return serve(stage.settings.model_copy(update={"token": SecretStr("a-long-enough-token")}))
+    return serve(stage.settings.model_copy(update={"token": SecretStr(TOKEN)}))
 
 
 def get(url, path, status=200):
@@ -50,10 +51,13 @@ def test_trends_are_read_without_a_token_and_alarms_are_acknowledged_with_one(ur
 
     path = f"{url}/api/trends/alarms/{alarm['id']}/acknowledge"
     assert httpx.post(path, json={"reason": "board"}, timeout=TIMEOUT_S).status_code == 401
-    assert httpx.post(path, json={"reason": " "}, headers=TOKEN, timeout=TIMEOUT_S).json()["error"]["field"] == "reason"
-    done = httpx.post(path, json={"reason": "board replaced"}, headers=TOKEN, timeout=TIMEOUT_S).json()
+    assert (
+        httpx.post(path, json={"reason": " "}, headers=SIGNED_IN, timeout=TIMEOUT_S).json()["error"]["field"]
+        == "reason"
+    )
+    done = httpx.post(path, json={"reason": "board replaced"}, headers=SIGNED_IN, timeout=TIMEOUT_S).json()
     assert (done["state"], done["acknowledged_by"]) == ("acknowledged", "ann (token)")
-    assert httpx.post(path, json={"reason": "again"}, headers=TOKEN, timeout=TIMEOUT_S).status_code == 409
+    assert httpx.post(path, json={"reason": "again"}, headers=SIGNED_IN, timeout=TIMEOUT_S).status_code == 409
     assert get(url, f"alarms/{alarm['id']}")["acknowledge_reason"] == "board replaced"
     assert alarm["id"] not in {item["id"] for item in get(url, "alarms?state=open")["alarms"]}
     assert get(url, "alarms/99999", 404)["error"]["code"] == "not_found"
