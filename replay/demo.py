@@ -34,7 +34,6 @@ from rapid.board.dispatch.board import JobQueue
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.purpose import find_purpose, find_series
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, StoreError
 from rapid.head.calibs.decide import MIN_SEQUENCE_LENGTH
@@ -394,7 +393,7 @@ class Demo:
         by_exposure = {
             candidate.exposure: candidate
             for candidate in summaries
-            if not is_calib_build_pipeline(candidate.pipeline) and not candidate.pipeline.startswith(WAVEFRONT_PREFIX)
+            if not candidate.is_build and not candidate.pipeline.startswith(WAVEFRONT_PREFIX)
         }
         self.console.print()
         sweeps = [candidate for candidate in by_exposure.values() if candidate.metrics.get("best_focus_mm") is not None]

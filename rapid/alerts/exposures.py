@@ -18,7 +18,6 @@ from rapid.definitions.exposure.arrival_stamp import ArrivalStamp, find_newest_e
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
 from rapid.definitions.exposure.purpose import find_purpose
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.alerts.models import MAX_READINGS, Alert, Reading
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -95,7 +94,7 @@ class AlertExposure:
         is_provisional = verdict is not None and verdict.is_provisional
         if is_provisional and grade == Judgement.GOOD:
             grade = None  # a provisional Good must not resolve an alert about missing CCDs
-        if has_no_results(summary) and not is_calib_build_pipeline(summary.pipeline):
+        if has_no_results(summary) and not summary.is_build:
             grade = None  # no image was measured, and the files may not be meant for this camera
         causes = verdict.causes if verdict else ()
         dead_amps = frozenset(name for cause in causes if names_dead_amps(cause) for name in cause.components)
@@ -111,7 +110,7 @@ class AlertExposure:
             exposure_id=summary.exposure,
             image_type=summary.image_type,
             is_sky=summary.is_sky,
-            is_master=is_calib_build_pipeline(summary.pipeline),
+            is_master=summary.is_build,
             taken_at=stamp.observed_at if stamp else header_end or summarised_at,
             stamp=stamp,
             summarised_at=summarised_at,

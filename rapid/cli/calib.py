@@ -34,7 +34,6 @@ from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import DataStores, LiveStores, Stores, whoami
 from rapid.definitions.calib_admission import Standing
 from rapid.definitions.calib_kinds import CALIB_KINDS
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.explain import EXPLAINED_KINDS, MAX_PER_KIND, explain_calibs
@@ -400,7 +399,7 @@ def show_exposure_calibs(
     candidates = [
         result
         for result in results.results(exposure_id, camera=camera, run="prompt", detector=detector)
-        if not is_calib_build_pipeline(result.pipeline)
+        if not result.is_build
     ]
     summaries = results.summary_versions(camera, exposure_id)
     if not candidates or not summaries:

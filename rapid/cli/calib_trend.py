@@ -19,7 +19,7 @@ from rapid.cli.stores import DataStores, whoami
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.identifier_parsing import find_detector
 from rapid.definitions.metrics import describe
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:

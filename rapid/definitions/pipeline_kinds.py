@@ -1,6 +1,19 @@
-"""The kinds of pipeline. A kind decides which files a pipeline reads, and how its results are judged."""
+"""The kinds of pipeline and of job. They decide what a worker does, and how the results are judged."""
 
 from enum import StrEnum
+
+
+class JobKind(StrEnum):
+    """What the jobs of a pipeline do."""
+
+    RAW = "raw"
+    """Measure one raw."""
+
+    AFTERBURNER = "afterburner"
+    """Add to the stored result of a raw."""
+
+    BUILD = "build"
+    """Combine several exposures into a calib. The result has the id of the last one."""
 
 
 class PipelineKind(StrEnum):

@@ -99,6 +99,7 @@ class ExposureRow(NoExtraFieldsModel):
     state: ExposureState
     pipeline: str = Field(description="The pipeline from which the metrics come.")
     pipelines: list[str] = Field(description="All requested pipelines.")
+    has_build: bool = Field(default=False, description="Whether one of them builds a calib.")
     version: int = Field(description="Version of the summary; 0 if there is none yet.")
     n_finished: int = Field(description="Number of detectors that have been processed.")
     n_failed: int

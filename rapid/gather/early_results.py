@@ -12,7 +12,7 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.replies import parse_key
 from rapid.board.requests.models import PROMPT
-from rapid.definitions.pipeline.models import base_pipeline_name
+from rapid.definitions.pipeline_kinds import JobKind
 from rapid.stores.results.recent_results import RecentResults
 
 MIN_RESULTS_PER_READ = 16
@@ -37,7 +37,7 @@ class UnreadResults:
             if len(detectors) >= MIN_RESULTS_PER_READ:
                 del self._detectors[batch_id]
                 key = parse_key(batch_id)
-                if key.run == PROMPT and base_pipeline_name(key.pipeline) is None:
+                if key.run == PROMPT and key.job_kind is not JobKind.AFTERBURNER:
                     yield key, detectors
 
 

@@ -26,7 +26,6 @@ from rapid.base.runtime.tasks import run_unless_set
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.definitions.exposure.ids import chronological_key
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.documents import from_attributes
 from rapid.errors import Retry, StoreError
 from rapid.gather.plot_messages import PLOTS_DURATION_KEY, NightTask, PlotProcessResponse, PlotProcessTask, PlotTask
@@ -102,7 +101,7 @@ class PlotQueue:
 
     def enqueue(self, summary: ExposureSummary) -> None:
         """Add a summary to the queue, in place of an older version of it. Call this from the event loop's thread."""
-        if is_calib_build_pipeline(summary.pipeline):
+        if summary.is_build:
             return
         batch = _make_batch_key(summary)
         self._waiting_tasks.pop(batch.id, None)

@@ -19,7 +19,6 @@ from rapid.board.dispatch.models import GatherJob
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import RapidError, Retry
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import summarise
@@ -82,7 +81,7 @@ class SummaryMaker:
         start = time.perf_counter()
         summary = summarise(gather_job, run=gather_job.batch.run)
         detector_results = self.recent_results.results_of(summary)
-        if self._draws_mosaics and not is_calib_build_pipeline(gather_job.batch.pipeline):
+        if self._draws_mosaics and not gather_job.batch.is_build:
             if is_slow_to_draw(summary) and not list_entry_points(GATHER_STEPS):
                 summary.timings["mosaic_s"] = 0.0
             else:

@@ -21,7 +21,6 @@ import structlog
 
 from rapid.base.http.http_client import HttpClient
 from rapid.base.text.plurals import pluralize
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import ConfigurationError, RefusedError, StoreError
 from rapid.publish.consdb_rows import VERDICT_KEYS, VERDICT_TABLE, Row, load_columns, make_tables
 from rapid.publish.delivery import ResultsDestination
@@ -100,7 +99,7 @@ class ConsDBClient(ResultsDestination):
 
     def payload(self, summary: ExposureSummary, results: list[DetectorResult]) -> bytes | None:
         """Return the rows of a summary as JSON. Calib builds and summaries without a result have none."""
-        if is_calib_build_pipeline(summary.pipeline) or not summary.n_finished:
+        if summary.is_build or not summary.n_finished:
             return None
         tables = make_tables(summary, results, self._column_metrics, self._products)
         return dump(

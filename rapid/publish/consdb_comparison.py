@@ -12,7 +12,6 @@ from pydantic import Field
 
 from payloads.gaussian import MAD_TO_SIGMA
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.documents import FrozenModel
 from rapid.publish.consdb_queries import ConsDBQueries, finite_or_null
 from rapid.publish.consdb_rows import load_columns, make_tables
@@ -150,7 +149,7 @@ def _read_our_night(
     filled: dict[int, set[str]] = {}
     columns, numbers, ended_at, summarised_at = load_columns(), Numbers(), {}, {}
     for summary in results.summaries(camera, day_obs=day_obs, limit=None):
-        if is_calib_build_pipeline(summary.pipeline) or not summary.n_finished or summary.imported_from is not None:
+        if summary.is_build or not summary.n_finished or summary.imported_from is not None:
             continue
         detector_results = results.results(summary.exposure, camera=camera, run=summary.run, pipeline=summary.pipeline)
         tables = make_tables(summary, detector_results, columns, products)

@@ -19,7 +19,6 @@ from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.names import name_exposure
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.times import as_utc, day_obs_at
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
 from rapid.judging.hindsight import Hindsight
@@ -127,9 +126,7 @@ def night_report(
         failures=_count_failures(failures),
         quarantined=[f"{extract_file_name(raw.uri)}: {raw.reason}" for raw in quarantined_raws],
         calibrations=[
-            *summarize_calib_exposures(
-                summary for summary in summaries if not is_calib_build_pipeline(summary.pipeline)
-            ),
+            *summarize_calib_exposures(summary for summary in summaries if not summary.is_build),
             *summarize_masters(calibs),
         ],
         comments=comments,

@@ -13,7 +13,6 @@ import redis
 
 from rapid.board.dispatch import keys
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from replay.checking.invariant_settling import find_unsettled_results
@@ -132,7 +131,7 @@ def find_late_starts(history: JobHistory) -> Iterator[str]:
     by_pipeline: dict[str, list[tuple[int, int, str, int]]] = {}
     for (batch, detector), starts in history.starts.items():
         key = BatchKey.parse(batch)
-        if key.run == PROMPT_RUN and batch in history.posted_ms and not is_calib_build_pipeline(key.pipeline):
+        if key.run == PROMPT_RUN and batch in history.posted_ms and not key.is_build:
             by_pipeline.setdefault(key.pipeline, []).append((starts[0], key.exposure_id, batch, detector))
     for started in by_pipeline.values():
         started.sort()
@@ -175,7 +174,7 @@ def find_changed_control_states(versions: Iterable[ExposureSummary]) -> Iterator
     """Yield violations of I9: an exposure records the processing settings (control state), and they never change."""
     first_controls: dict[tuple[int, str], object] = {}
     for summary in sorted(versions, key=lambda entry: (entry.exposure, entry.pipeline, entry.version)):
-        if summary.run != PROMPT_RUN or is_calib_build_pipeline(summary.pipeline):
+        if summary.run != PROMPT_RUN or summary.is_build:
             continue
         if "version" not in summary.control:
             yield f"{summary.exposure} {summary.pipeline}: its summary records no control state"

@@ -12,7 +12,8 @@ from datetime import UTC, datetime
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, BatchState
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, Pipeline, base_pipeline_name, is_calib_build_pipeline
+from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, Pipeline, base_pipeline_name
+from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.head.services.run_plans import RunLookup
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
@@ -112,7 +113,7 @@ class RawStateChecker:
         states = [self._board.state(key) for key in self._board.recent(MAX_BATCHES)]
         batches: dict[int, list[BatchState]] = {}
         for state in states:
-            if state is not None and not is_calib_build_pipeline(state.key.pipeline):
+            if state is not None and not state.key.is_build:
                 batches.setdefault(state.key.exposure_id, []).append(state)
         return batches
 

@@ -13,7 +13,6 @@ from astropy.io import fits
 from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import detector_prefix, exposure_prefix
@@ -114,11 +113,7 @@ class ProductChecker:
             for result in self._results.results(exposure_id, camera=self._camera):
                 referenced |= set(result.products.values())
                 delivery = raws.get(result.detector)
-                if (
-                    delivery is not None
-                    and not is_calib_build_pipeline(result.pipeline)
-                    and result.provenance.raw_sha256 != delivery.sha256
-                ):
+                if delivery is not None and not result.is_build and result.provenance.raw_sha256 != delivery.sha256:
                     yield f"{exposure_id} detector {result.detector}: result of another raw"
                 yield from self._find_result_problems(result)
             for summary in self._results.summary_versions(self._camera, exposure_id):
@@ -162,7 +157,7 @@ class ProductChecker:
         return tuple(prefixes)
 
     def _find_result_problems(self, result: DetectorResult) -> Iterator[str]:
-        if is_calib_build_pipeline(result.pipeline):
+        if result.is_build:
             return
         key = result.products.get("binned")
         if key is None:

@@ -4,7 +4,6 @@ import time
 from dataclasses import dataclass, field
 
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 
 
 @dataclass
@@ -56,7 +55,7 @@ class NightProgress:
             return
         key = BatchKey.parse(event.batch_id)
         exposure = self.exposures.get(key.exposure_id)
-        if is_calib_build_pipeline(key.pipeline):
+        if key.is_build:
             if event.kind is EventKind.EXPOSURE_POSTED:
                 self.builds.setdefault(event.batch_id, None)
             elif event.kind is EventKind.SUMMARY_READY:

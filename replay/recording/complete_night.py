@@ -6,8 +6,7 @@ from pathlib import Path
 
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.store import portable_definition
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
-from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.definitions.pipeline.store import default_pipeline_registry, is_calib_build_pipeline
 from rapid.head.calibs.planner import BuildPlanner
 from rapid.stores.results.store import ResultsStore
 from rapid.system.settings import RoleSettings

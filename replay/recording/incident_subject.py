@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from rapid.board.dispatch.models import BatchKey
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.pipeline.models import base_pipeline_name
+from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.errors import ConfigurationError
 
 EXPOSURE_ID_PATTERN = re.compile(r"[0-9]{9,16}")
-BUILD_PREFIX = "build_"
 
 
 @dataclass(frozen=True)
@@ -31,7 +31,7 @@ class IncidentSubject:
     @property
     def is_build(self) -> bool:
         """Whether the pipeline builds a master calib."""
-        return self.pipeline is not None and self.pipeline.startswith(BUILD_PREFIX)
+        return self.pipeline is not None and is_calib_build_pipeline(self.pipeline)
 
     @property
     def is_from_request(self) -> bool:

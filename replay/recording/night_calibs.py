@@ -11,7 +11,7 @@ from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.refused_calibs import read_refused_calibs
 from rapid.definitions.exposure.times import as_utc
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.definitions.pipeline.store import name_built_calib
 from rapid.errors import NotFoundError
 from rapid.head.calibs.decide import CalibSequence
 from rapid.head.calibs.planner import BuildPlanner
@@ -66,7 +66,7 @@ class NightCalibs:
         for result in self._planner.results.results(exposure, camera=self._planner.camera.name):
             calib_ids = frozenset({*result.provenance.calibs.values(), *read_refused_calibs(result.metrics)})
             self._used_ids |= calib_ids
-            if result.run == PROMPT and result.finished_at and not is_calib_build_pipeline(result.pipeline):
+            if result.run == PROMPT and result.finished_at and not result.is_build:
                 started_at = as_utc(result.finished_at) - timedelta(seconds=result.timings.get("total_s", 0.0))
                 self._jobs_by_detector.setdefault(result.detector, []).append(_Job(exposure, started_at, calib_ids))
 
@@ -96,8 +96,8 @@ class NightCalibs:
         for sequence in find_ended_sequences(self._planner, self._summaries):
             after[sequence.key] = None
         for summary in self._summaries:
-            if is_calib_build_pipeline(summary.pipeline):
-                after[summary.pipeline.removeprefix("build_"), summary.exposure] = self._find_last_before(summary)
+            if summary.is_build:
+                after[name_built_calib(summary.pipeline), summary.exposure] = self._find_last_before(summary)
         return [RecordedBuild(kind=kind, exposure=last, after_exposure=after[kind, last]) for kind, last in after]
 
     def _list_calibs_of(self, build: ExposureSummary) -> list[CalibRecord]:
@@ -136,7 +136,7 @@ class NightCalibs:
         A replay builds between two exposures, so it cannot repeat their results, unless they are processed again.
         """
         last_before = self.find_late()
-        for build in (summary for summary in self._summaries if is_calib_build_pipeline(summary.pipeline)):
+        for build in (summary for summary in self._summaries if summary.is_build):
             calib_ids = (calib.calib_id for calib in self._list_calibs_of(build))
             last_before |= dict.fromkeys(calib_ids, self._find_last_before(build))
 

@@ -13,6 +13,7 @@ from typing import Any
 
 from pydantic import Field, computed_field, field_validator
 
+from rapid.definitions.pipeline.records import JobKindMixin
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import DetectorStatus, GatherReason, Scalar
 
@@ -22,7 +23,7 @@ PROMPT = "prompt"
 """The name of the run in which the night's exposures are regularly processed."""
 
 
-class BatchKey(FrozenModel):
+class BatchKey(JobKindMixin, FrozenModel):
     """Identity of a batch."""
 
     run: str = Field(default=PROMPT, pattern=NAME_PATTERN)

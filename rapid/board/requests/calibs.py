@@ -13,7 +13,7 @@ from payloads.verification.models import ExposureVerification, Outcome, Subject,
 from payloads.verification.thresholds import load_thresholds
 from rapid.board.requests.calib_actions import CalibAction, CalibStatus
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.errors import NotFoundError, RapidError
 from rapid.stores.calibs.replace import withdraw
 from rapid.stores.results.models import POLICY, CalibRecord, CalibState, DetectorResult

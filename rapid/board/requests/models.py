@@ -22,8 +22,8 @@ from rapid.board.requests.selection import FIELDS_OF_KINDS, Selection
 from rapid.board.requests.spellings import read_work
 from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.pipeline.models import CALIB_BUILD_PREFIX
 from rapid.definitions.pipeline.models import NAME as PIPELINE_NAME
-from rapid.definitions.pipeline.models import is_calib_build_pipeline, name_built_calib
 from rapid.documents import from_attributes
 
 MAX_DEADLINE_S = 7 * 86400.0
@@ -54,7 +54,7 @@ class Combine(StrEnum):
     @property
     def builds(self) -> str | None:
         """Kind of the new calib; None for other results."""
-        return name_built_calib(self.value) if is_calib_build_pipeline(self.value) else None
+        return self.value.removeprefix(CALIB_BUILD_PREFIX) if self.value.startswith(CALIB_BUILD_PREFIX) else None
 
     @property
     def input_types(self) -> frozenset[ImageType]:

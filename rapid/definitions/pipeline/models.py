@@ -19,7 +19,7 @@ from pydantic import Discriminator, Field, Tag, model_validator
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.site_fields import CameraName, ImageTypeName
-from rapid.definitions.pipeline_kinds import KIND_BY_PAYLOAD, PipelineKind
+from rapid.definitions.pipeline_kinds import KIND_BY_PAYLOAD, JobKind, PipelineKind
 from rapid.documents import FrozenModel
 
 __all__ = ["Pipeline", "Rule", "Step"]
@@ -28,7 +28,7 @@ NAME = r"^[a-z][a-z0-9_]*$"
 """Regular expression for the name of a pipeline, payload or pool."""
 
 CALIB_BUILD_PREFIX = "build_"
-"""Prefix that is reserved for the pipelines that build a calib. Requests and stored results name the calib by it."""
+"""Prefix of the pipelines and payloads with which the head builds each kind of calib, and of the requests for them."""
 
 AFTERBURNER_SUFFIX = "_after"
 """Suffix of the names of afterburners: ``quicklook_after`` adds to the results of ``quicklook``."""
@@ -103,6 +103,15 @@ class Pipeline(FrozenModel):
         if duplicates:
             raise ValueError(f"afterburner: {sorted(duplicates)[0]} is one of the pipeline's steps")
         return self
+
+    @property
+    def job_kind(self) -> JobKind:
+        """What its jobs do."""
+        if self.builds:
+            return JobKind.BUILD
+        if base_pipeline_name(self.name) is not None:  # The loader reserves these names.
+            return JobKind.AFTERBURNER
+        return JobKind.RAW
 
     @property
     def after(self) -> "Pipeline | None":
@@ -323,22 +332,6 @@ def base_pipeline_name(pipeline: str) -> str | None:
     return pipeline.removesuffix(AFTERBURNER_SUFFIX) if pipeline.endswith(AFTERBURNER_SUFFIX) else None
 
 
-def is_calib_build_pipeline(pipeline: str) -> bool:
-    """Return whether a pipeline builds a calib from several exposures; its results have the id of the last one.
-
-    Examples
-    --------
-    >>> is_calib_build_pipeline("build_bias"), is_calib_build_pipeline("bias")
-    (True, False)
-    """
-    return pipeline.startswith(CALIB_BUILD_PREFIX)
-
-
-def name_built_calib(pipeline: str) -> str:
-    """Return the kind of calib that a pipeline builds, for which `is_calib_build_pipeline` holds."""
-    return pipeline.removeprefix(CALIB_BUILD_PREFIX)
-
-
 def is_wavefront_pipeline(pipeline: str) -> bool:
     """Return whether a pipeline estimates wavefronts for the active optics.
 
@@ -366,6 +359,12 @@ class PipelineRegistry(FrozenModel):
     def kinds(self) -> dict[str, PipelineKind]:
         """The kind of each pipeline, by name."""
         return {pipeline.name: pipeline.kind or self._infer_kind(pipeline) for pipeline in self.pipelines}
+
+    @cached_property
+    def job_kinds(self) -> dict[str, JobKind]:
+        """The kind of the jobs of each pipeline and afterburner, by name."""
+        afterburners = filter(None, (pipeline.after for pipeline in self.pipelines))
+        return {pipeline.name: pipeline.job_kind for pipeline in (*self.pipelines, *afterburners)}
 
     def _infer_kind(self, pipeline: Pipeline) -> PipelineKind:
         if pipeline.builds or pipeline.verifies:

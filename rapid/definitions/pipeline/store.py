@@ -22,15 +22,14 @@ from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import (
     AFTERBURNER_SUFFIX,
+    CALIB_BUILD_PREFIX,
     Pipeline,
     PipelineRegistry,
     Rule,
     Step,
     base_pipeline_name,
-    is_calib_build_pipeline,
-    name_built_calib,
 )
-from rapid.definitions.pipeline_kinds import PipelineKind
+from rapid.definitions.pipeline_kinds import JobKind, PipelineKind
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import ConfigurationError, NotFoundError, RapidError
 
@@ -83,7 +82,7 @@ def find_payload(name: str) -> Any:
 
     A kind of calib without a payload of its own is built like a bias: as the clipped mean of its inputs.
     """
-    kind = name_built_calib(name)
+    kind = name.removeprefix(CALIB_BUILD_PREFIX)
     if kind != name and kind in CALIB_KINDS and name not in list_entry_points(PAYLOADS):
         attributes = {"name": name, "kind": kind, "__doc__": CALIB_KINDS[kind].description}
         return type(name, (load_entry(PAYLOADS, "build_bias"),), attributes)
@@ -162,13 +161,45 @@ def default_pipeline_registry() -> PipelineRegistry:
     return _load_registry_for_path(os.environ.get("RAPID_PIPELINE_PATH", ""))
 
 
+def _load_registry_for_reading() -> PipelineRegistry:
+    """Return the pipelines that describe stored results, which can be read in spite of a mistake in a site's file."""
+    try:
+        return default_pipeline_registry()
+    except RapidError:
+        return packaged_pipeline_registry()
+
+
 def find_pipeline_kind(name: str) -> PipelineKind:
     """Return the kind of a pipeline or of its afterburner. One that is no longer defined is taken to measure stars."""
-    try:
-        registry = default_pipeline_registry()
-    except RapidError:
-        registry = packaged_pipeline_registry()  # Stored results can be read in spite of a mistake in a site's file.
-    return registry.kinds.get(base_pipeline_name(name) or name, PipelineKind.STARS)
+    return _load_registry_for_reading().kinds.get(base_pipeline_name(name) or name, PipelineKind.STARS)
+
+
+def find_job_kind(pipeline: str) -> JobKind:
+    """Return what the jobs of a pipeline do. For one that is no longer defined, only its name can tell.
+
+    Examples
+    --------
+    >>> [find_job_kind(name).value for name in ("bias", "build_bias", "quicklook_after")]
+    ['raw', 'build', 'afterburner']
+    """
+    if kind := _load_registry_for_reading().job_kinds.get(pipeline):
+        return kind
+    if base_pipeline_name(pipeline) is not None:
+        return JobKind.AFTERBURNER
+    return JobKind.BUILD if pipeline.startswith(CALIB_BUILD_PREFIX) else JobKind.RAW
+
+
+def is_calib_build_pipeline(pipeline: str) -> bool:
+    """Return whether the jobs of a pipeline are builds."""
+    return find_job_kind(pipeline) is JobKind.BUILD
+
+
+def name_built_calib(pipeline: str) -> str:
+    """Return the kind of calib that a pipeline of builds makes."""
+    definition = _load_registry_for_reading().get(pipeline)
+    if definition is not None and definition.builds:
+        return definition.builds
+    return pipeline.removeprefix(CALIB_BUILD_PREFIX)
 
 
 def reads_guider_files(pipeline: str) -> bool:
@@ -192,10 +223,7 @@ def main_pipeline(sizes: Mapping[str, int]) -> str:
 
 def rank_pipeline(name: str, n_detectors: int) -> tuple[bool, bool, int, str]:
     """Return a key that sorts the pipelines of an exposure, in which the `main_pipeline` has the highest value."""
-    try:
-        additional_pipelines = default_pipeline_registry().beside
-    except RapidError:
-        additional_pipelines = frozenset()  # starting a pipeline reports the mistake; stored results can still be read
+    additional_pipelines = _load_registry_for_reading().beside
     return not is_calib_build_pipeline(name), name not in additional_pipelines, n_detectors, name
 
 

@@ -9,7 +9,6 @@ from fastapi import APIRouter
 from rapid.board.dispatch.models import DeadLetter
 from rapid.board.publishing.store import get_sent
 from rapid.definitions.exposure.times import as_utc
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.api.routes import DetectorId, ExposureId
 from rapid.display.expired_products import prune_records
 from rapid.display.live.archive import NightArchive
@@ -48,12 +47,8 @@ def processing_routes(archive: NightArchive) -> APIRouter:
             deliveries = []  # The other times come from the results store.
         return make_timeline(
             exposure_id,
-            [result for result in await archive.results(exposure_id) if not is_calib_build_pipeline(result.pipeline)],
-            [
-                summary
-                for summary in await archive.versions(exposure_id)
-                if not is_calib_build_pipeline(summary.pipeline)
-            ],
+            [result for result in await archive.results(exposure_id) if not result.is_build],
+            [summary for summary in await archive.versions(exposure_id) if not summary.is_build],
             info=view.info,
             # For an exposure read from the store, first_seen is only the time of its summary, not when it was enqueued.
             enqueued_at=view.row.first_seen if is_live and view.row.first_seen != view.row.updated else None,

@@ -21,6 +21,7 @@ from rapid.base.http.access import Author
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.identifier_parsing import find_detector, parse_day
 from rapid.definitions.metrics import check_metric
+from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.display.api.query_checks import check_detector
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
@@ -74,11 +75,17 @@ class AcknowledgeRequest(NoExtraFieldsModel):
     reason: str = Field(min_length=1, max_length=MAX_REASON_LENGTH, description="Cause of the alarm, or action taken.")
 
 
+class SeriesSummaryView(SeriesSummary):
+    """A series with its length and date range."""
+
+    is_master: bool
+
+
 class MetricsView(BaseModel):
     """The metrics for which trends are available."""
 
     camera: str
-    series: list[SeriesSummary]
+    series: list[SeriesSummaryView]
 
 
 class SeriesView(BaseModel):
@@ -131,7 +138,11 @@ def trend_routes(reader: EventReader) -> APIRouter:
             store.update()  # Add the results that were stored since the last query.
             return store.metrics(camera.name)
 
-        return MetricsView(camera=camera.name, series=await reader.query_results(read_store))
+        views = [
+            SeriesSummaryView(**dict(series), is_master=is_calib_build_pipeline(series.pipeline))
+            for series in await reader.query_results(read_store)
+        ]
+        return MetricsView(camera=camera.name, series=views)
 
     @router.get("/api/trends/series", summary="The history of a metric on one detector")
     async def series(

@@ -18,8 +18,7 @@ from rapid.definitions.camera.readout import Readout
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.models import RawWcs
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
-from rapid.definitions.pipeline.store import reads_guider_files
+from rapid.definitions.pipeline.store import is_calib_build_pipeline, reads_guider_files
 from rapid.display.images.models import MissingRawError
 from rapid.display.live.archive import NightArchive
 from rapid.display.models import ExposureView
@@ -196,11 +195,7 @@ class DetectorInputFinder:
 
     async def _read_results(self, exposure_id: int, detector: int | None = None) -> list[DetectorResult]:
         results = await self._archive.results(exposure_id, detector=detector)
-        return [
-            result
-            for result in results
-            if not is_calib_build_pipeline(result.pipeline) and result.detector in self._camera.by_id
-        ]
+        return [result for result in results if not result.is_build and result.detector in self._camera.by_id]
 
     async def _find_unprocessed(self, view: ExposureView) -> tuple[dict[int, DetectorInput], bool]:
         exposure_id = view.row.exposure_id

@@ -14,7 +14,6 @@ from rapid.base.runtime.lazy_opencv import cv2
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.fits_header import scan
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.api.routes import DetectorId, ExposureId
 from rapid.display.images.image_service import ImageService
 from rapid.display.images.models import ProcessingStage
@@ -113,9 +112,7 @@ def detector_routes(image_service: ImageService) -> APIRouter:
         keys = [
             result.products["binned"]
             for result in results
-            if is_calib_build_pipeline(result.pipeline)
-            and pipeline in {None, result.pipeline}
-            and "binned" in result.products
+            if result.is_build and pipeline in {None, result.pipeline} and "binned" in result.products
         ]
         if not keys:
             raise NotFoundError("image of the master calib of exposure", exposure_id)

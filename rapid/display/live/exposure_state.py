@@ -7,8 +7,7 @@ from typing import Any
 
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.exposure.models import is_on_sky
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
-from rapid.definitions.pipeline.store import main_pipeline
+from rapid.definitions.pipeline.store import is_calib_build_pipeline, main_pipeline
 from rapid.display.models import LiveDetectorStatus
 from rapid.stores.results.models import SETTLED, ExposureSummary
 

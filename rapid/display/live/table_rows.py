@@ -127,6 +127,7 @@ def make_row(
         state=state,
         pipeline=main_batch.pipeline,
         pipelines=sorted(live_exposure.batches),
+        has_build=any(batch.is_calib_build for batch in live_exposure.batches.values()),
         version=summary.version if summary is not None else 0,
         n_finished=n_finished,
         n_failed=n_failed,

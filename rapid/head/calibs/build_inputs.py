@@ -14,7 +14,8 @@ from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.masters import BIAS_ALREADY_SUBTRACTED
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.pipeline.models import Pipeline, is_calib_build_pipeline, name_built_calib
+from rapid.definitions.pipeline.models import Pipeline
+from rapid.definitions.pipeline.store import name_built_calib
 from rapid.head.calibs.decide import CalibSequence
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
@@ -112,7 +113,7 @@ def _find_newest_raws(
     """Return the raw of the last exposure for each detector, or else that of its newest usable one."""
     *earlier_ids, last_id = exposure_ids
     newest = results.results(last_id, camera=camera.name)
-    raws = {result.detector: result.provenance.raw for result in newest if not is_calib_build_pipeline(result.pipeline)}
+    raws = {result.detector: result.provenance.raw for result in newest if not result.is_build}
     for detector in excluded.keys() - raws.keys():
         for exposure in [one for one in earlier_ids if one not in excluded[detector]][-1:]:
             for result in results.results(exposure, camera=camera.name, detector=detector)[:1]:
@@ -242,11 +243,7 @@ def _find_exclusions(results: ResultsStore, camera: Camera, exposure_ids: tuple[
     expected_by_exposure: dict[int, set[int]] = {}
     exclusions, bad_exposures = ExclusionStore(results.engine), BadExposureStore(results.engine)
     for exposure in exposure_ids:
-        summaries = [
-            entry
-            for entry in results.summary_versions(camera.name, exposure)
-            if not is_calib_build_pipeline(entry.pipeline)
-        ]
+        summaries = [entry for entry in results.summary_versions(camera.name, exposure) if not entry.is_build]
         reasons = _find_missing_results(summaries)
         start_times = [begin for entry in summaries if (begin := entry.metadata.begin) is not None]
         if start_times:

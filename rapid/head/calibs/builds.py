@@ -14,7 +14,6 @@ from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind, 
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.head.calibs.build_inputs import find_late_calibs, find_sequence_inputs
 from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibSequence, choose_builds
 from rapid.head.calibs.late_calibs import LateCalibReprocessor, select_earlier_nights
@@ -127,9 +126,7 @@ class CalibBuilder(LeaderService):
         exposures_without_summary = find_exposures_without_summary(
             day_obs, await self._job_queue.recent(MAX_RECENT), summaries
         )
-        exposures_without_summary |= {
-            key.exposure_id for key in awaited_keys if not is_calib_build_pipeline(key.pipeline)
-        }
+        exposures_without_summary |= {key.exposure_id for key in awaited_keys if not key.is_build}
         was_enqueued = [
             await self._enqueue_build(sequence)
             for sequence in choose_builds(
@@ -234,7 +231,7 @@ async def apply_exclusion_rules(results: ResultsStore, camera: str, exposure_ids
 
 
 def _is_build_event(event: Event) -> bool:
-    return event.batch_id is not None and is_calib_build_pipeline(BatchKey.parse(event.batch_id).pipeline)
+    return event.batch_id is not None and BatchKey.parse(event.batch_id).is_build
 
 
 def _get_day_obs(event: Event) -> int:

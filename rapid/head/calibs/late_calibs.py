@@ -20,7 +20,8 @@ from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.refused_calibs import read_refused_calibs
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.pipeline.models import PipelineRegistry, base_pipeline_name, is_calib_build_pipeline
+from rapid.definitions.pipeline.models import PipelineRegistry
+from rapid.definitions.pipeline_kinds import JobKind
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.results.models import UNSETTLED, CalibRecord, CalibState, DetectorResult
@@ -74,7 +75,7 @@ class LateCalibReprocessor:
             if event.kind is not EventKind.SUMMARY_READY or event.batch_id is None:
                 continue
             key = BatchKey.parse(event.batch_id)
-            if is_calib_build_pipeline(key.pipeline):
+            if key.is_build:
                 self.check_from(exposure_id_to_day_obs(key.exposure_id))
             elif is_prompt_sky_batch(key, str(event.data.get("image_type"))):
                 self._unchecked_batches.add(key)
@@ -171,5 +172,4 @@ def select_earlier_nights(nights: Sequence[tuple[int, int]], day_obs: int) -> li
 
 def is_prompt_sky_batch(key: BatchKey, image_type: str) -> bool:
     """Return whether a batch has the prompt results of a sky image."""
-    is_main_pipeline = not is_calib_build_pipeline(key.pipeline) and base_pipeline_name(key.pipeline) is None
-    return key.run == PROMPT and is_main_pipeline and is_on_sky(image_type, {})
+    return key.run == PROMPT and key.job_kind is JobKind.RAW and is_on_sky(image_type, {})

@@ -21,7 +21,6 @@ from rapid.definitions.exposure.calib_conditions import (
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.head.calibs.decide import CalibSequence, has_announced_size
 from rapid.head.calibs.open_sequences import find_end_time, get_exposure_time
 from rapid.stores.results.models import ExposureSummary
@@ -107,7 +106,7 @@ def _sort_by_time(summaries: Iterable[ExposureSummary]) -> list[ExposureSummary]
     """Return one summary of each exposure, sorted by start time, because sequence numbers may restart."""
     by_exposure: dict[int, ExposureSummary] = {}
     for summary in summaries:
-        if is_calib_build_pipeline(summary.pipeline):
+        if summary.is_build:
             continue
         if summary.exposure not in by_exposure or summary.pipeline == summary.image_type:
             by_exposure[summary.exposure] = summary

@@ -9,7 +9,7 @@ import structlog
 
 from rapid.board.dispatch.models import BatchKey
 from rapid.board.dispatch.redo import RedoSkipped, find_batches_without_raws, restore_results
-from rapid.definitions.pipeline.models import base_pipeline_name, is_calib_build_pipeline
+from rapid.definitions.pipeline_kinds import JobKind
 from rapid.head.batch_tracker import StoredBatch
 from rapid.head.services.protocol import LeaderService
 
@@ -49,7 +49,7 @@ class LostResultRestorer(LeaderService):
         await asyncio.Event().wait()
 
     async def _restore(self, key: BatchKey, batches_missing_raws: frozenset[BatchKey]) -> int | RedoSkipped:
-        if is_calib_build_pipeline(key.pipeline) or base_pipeline_name(key.pipeline) is not None:
+        if key.job_kind is not JobKind.RAW:
             return 0  # calib builds and afterburners: their results belong to other batches
         if key in batches_missing_raws:
             stored_batch = await self._batches.load_stored(key)

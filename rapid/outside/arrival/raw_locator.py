@@ -22,7 +22,6 @@ from rapid.definitions.exposure.detector_files import extract_file_name, split_u
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import as_utc
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.errors import NotFoundError, RawError, RefusedError
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
@@ -160,9 +159,7 @@ class RawLocator:
     def list_measured(self, exposure_id: int, *, run: str = "prompt", detector: int | None = None) -> list[MeasuredRaw]:
         """Return the raws from which an exposure's results were made. An imported exposure has none."""
         results = self._results.results(exposure_id, camera=self._camera.name, run=run, detector=detector)
-        return self.describe(
-            [one for one in results if one.provenance.raw and not is_calib_build_pipeline(one.pipeline)]
-        )
+        return self.describe([one for one in results if one.provenance.raw and not one.is_build])
 
     def describe(self, results: Sequence[DetectorResult]) -> list[MeasuredRaw]:
         """Return the raws of some results of one exposure, each raw once."""

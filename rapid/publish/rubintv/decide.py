@@ -16,8 +16,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
-from rapid.definitions.pipeline.store import rank_pipeline
+from rapid.definitions.pipeline.store import is_calib_build_pipeline, rank_pipeline
 from rapid.errors import NotFoundError
 from rapid.publish.pointing_offsets import compute_pointing_offsets
 from rapid.publish.rubintv.models import CELL_INDICATORS, MOVIES, CameraSpec, ChannelSpec, ColumnSpec, RubinTVConfig

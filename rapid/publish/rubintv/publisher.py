@@ -23,7 +23,6 @@ from rapid.board.dispatch.models import PROMPT
 from rapid.board.publishing.status import SentRow
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_seq_num
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.errors import NotFoundError, StoreError
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
@@ -265,7 +264,7 @@ class RubinTVPublisher:
         if spec.pipelines and summary.pipeline not in spec.pipelines:
             return
         is_shown = shows_pictures_of(camera, summary)
-        can_draw = bool(summary.n_finished) and not is_calib_build_pipeline(summary.pipeline)
+        can_draw = bool(summary.n_finished) and not summary.is_build
         # Operators may choose any detector as the witness, so its pictures do not depend on `is_shown`.
         has_witness = can_draw and self._get_witness_detector() in summary.detectors
         product_index = len(spec.products)

@@ -12,7 +12,6 @@ from payloads.night.quality import get_reported_metrics
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.processed_files import repeats_light
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.definitions.pipeline.store import main_pipeline
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.nightlog.models import LogEntry, collect_overrides
@@ -77,7 +76,7 @@ def select_main_pipeline_summaries(summaries: Iterable[ExposureSummary]) -> list
     """
     by_exposure: dict[int, dict[str, ExposureSummary]] = {}
     for summary in summaries:
-        if not is_calib_build_pipeline(summary.pipeline):
+        if not summary.is_build:
             by_exposure.setdefault(summary.exposure, {})[summary.pipeline] = summary
     main_summaries = [
         summaries_by_pipeline[

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable, Mapping
 import sqlalchemy as sa
 from sqlalchemy.schema import CreateColumn
 
-from rapid.definitions.pipeline.models import is_calib_build_pipeline, name_built_calib
+from rapid.definitions.pipeline.store import name_built_calib
 from rapid.stores.results import (
     alert_schema,
     changes_schema,
@@ -130,7 +130,7 @@ def _backfill_calib_uses(connection: sa.Connection) -> None:
         for row in rows:
             for result in read_results([row]):
                 record_result_uses(connection, row.id, result)
-                if is_calib_build_pipeline(result.pipeline):
+                if result.is_build:
                     input_exposures = tuple(sorted(result.provenance.inputs))
                     provenance_by_build[result.detector, name_built_calib(result.pipeline), input_exposures].append(
                         result.provenance

@@ -20,6 +20,7 @@ from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.models import is_on_sky, may_be_on_sky
 from rapid.definitions.exposure.purpose import Series, find_purpose, find_series
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.pipeline.records import JobKindMixin
 from rapid.definitions.pipeline_kinds import PipelineKind
 from rapid.documents import Model, NoExtraFieldsModel
 from rapid.stores.results.calib_notes import read_facts_from_notes
@@ -116,7 +117,7 @@ class SummaryProvenance(NoExtraFieldsModel):
     host: str = ""
 
 
-class DetectorResult(NoExtraFieldsModel):
+class DetectorResult(JobKindMixin, NoExtraFieldsModel):
     """The result of a pipeline for one detector of one exposure."""
 
     run: str = "prompt"
@@ -196,7 +197,7 @@ class GatherReason(StrEnum):
     """More results have arrived since the previous version of the summary."""
 
 
-class ExposureSummary(NoExtraFieldsModel):
+class ExposureSummary(JobKindMixin, NoExtraFieldsModel):
     """One version of an exposure's focal-plane summary."""
 
     run: str = "prompt"
@@ -285,10 +286,8 @@ class ExposureSummary(NoExtraFieldsModel):
 
     @property
     def is_of_master(self) -> bool:
-        """Whether it describes a calib that was built from this exposure and others."""
-        from rapid.definitions.pipeline.models import is_calib_build_pipeline
-
-        return is_calib_build_pipeline(self.pipeline)
+        """An alias of `is_build`."""
+        return self.is_build
 
     @property
     def purpose(self) -> Purpose:

@@ -19,8 +19,7 @@ from rapid.base.text.plurals import pluralize
 from rapid.board.dispatch.models import PROMPT, BatchKey, BatchSpec
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.pipeline.models import name_built_calib
-from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.definitions.pipeline.store import default_pipeline_registry, name_built_calib
 from rapid.errors import RapidError
 from rapid.gather.decide import summarise
 from rapid.gather.seeing_monitor import SeeingMonitor

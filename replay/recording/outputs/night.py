@@ -10,7 +10,6 @@ from structlog.testing import capture_logs
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorStatus, ExposureSummary, GatherReason
@@ -46,7 +45,7 @@ def record_outputs(
     summaries: Iterable[ExposureSummary], camera: Camera, results: ResultsStore, settings: RoleSettings
 ) -> list[OutputTable]:
     """Return what leaves the system for a night's prompt summaries, which come from `remove_timing`. Nothing is sent."""
-    ordered = sorted(summaries, key=lambda one: (one.exposure, is_calib_build_pipeline(one.pipeline), one.pipeline))
+    ordered = sorted(summaries, key=lambda one: (one.exposure, one.is_build, one.pipeline))
     catalogue = load_catalogue(camera.name, None, settings.publish_channels)
     instrument = catalogue.consdb or camera.name.lower()
 

@@ -4,7 +4,6 @@ from collections.abc import Iterable
 
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.definitions.calib_admission import COMPARED_KINDS
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
 from rapid.display.live.detector_faults import list_camera_faults
 from rapid.stores.results.models import ExposureSummary
 
@@ -13,7 +12,7 @@ def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kind
     """Return the sentence. Only the newest exposure or master of each kind and filter counts, so a repetition mends it."""
     newest: dict[str, Verdict] = {}
     fault_on_sky = ""
-    for summary in sorted(summaries, key=lambda one: (one.exposure, is_calib_build_pipeline(one.pipeline))):
+    for summary in sorted(summaries, key=lambda one: (one.exposure, one.is_build)):
         if summary.is_sky and summary.verdict:
             fault_on_sky = ". ".join(cause.text for cause in list_camera_faults(summary.verdict.causes_to_correct))
         # The exposures of a surprising series say more than its master, which agrees with them.

@@ -9,7 +9,7 @@ from payloads.verification.models import Outcome, Verification, worst_outcome
 from rapid.definitions.calib_admission import Standing
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.times import as_utc
-from rapid.definitions.pipeline.models import is_calib_build_pipeline, name_built_calib
+from rapid.definitions.pipeline.store import name_built_calib
 from rapid.display.api.calibrations.models import (
     AmpTest,
     DetectorMasterCalib,
@@ -25,7 +25,7 @@ from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult,
 
 def make_verified_item_view(summary: ExposureSummary) -> VerifiedItemView | None:
     """Describe the calibration exposure or calib build of a summary. Return None for any other summary."""
-    is_calib_build = is_calib_build_pipeline(summary.pipeline)
+    is_calib_build = summary.is_build
     if not is_calib_build and summary.image_type != summary.pipeline and "verify_outcome" not in summary.metrics:
         return None
     kind = name_built_calib(summary.pipeline) if is_calib_build else summary.image_type

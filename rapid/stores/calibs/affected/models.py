@@ -2,7 +2,7 @@
 
 from pydantic import Field
 
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.documents import FrozenModel
 from rapid.errors import FieldError
 

@@ -9,7 +9,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
-from rapid.definitions.pipeline.models import is_calib_build_pipeline
+from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.stores.calibs.affected.decide import compute_stages
 from rapid.stores.calibs.affected.models import AffectedBatch, AffectedCalib, AffectedCalibsAndResults, AffectedError
 from rapid.stores.results import schema

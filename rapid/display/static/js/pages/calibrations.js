@@ -289,7 +289,7 @@ const live = startLive({
   anew: load,
   on: {
     exposures: (message) => {
-      if (message.exposures.some((one) => one.products && (["bias", "dark", "flat"].includes(one.row.image_type) || one.row.pipelines.some((name) => name.startsWith("build_"))))) live.later();
+      if (message.exposures.some((one) => one.products && (["bias", "dark", "flat"].includes(one.row.image_type) || one.row.has_build))) live.later();
     },
     exclusions: () => live.later(),
     calibs: () => live.later(),

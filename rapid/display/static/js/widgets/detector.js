@@ -38,7 +38,7 @@ export async function showDetector(box, camera, exposureId, detector, close, vie
 
 /** The star list; a click shows a star in the picture. */
 async function addStars(box, camera, found, viewer) {
-  const result = found.results.find((one) => one.products.stars && !one.pipeline.startsWith("build_"));
+  const result = found.results.find((one) => one.products.stars);
   if (!result) return;
   const stars = await getJSON(productUrl(result.products.stars));
   if (box.dataset.detector !== String(found.detector) || box.hidden) return;

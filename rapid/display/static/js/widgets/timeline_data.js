@@ -250,7 +250,7 @@ export function findEvents(rows, entries, stepMm, hasHexapod = false) {
     }
   });
   for (const { row, time } of rows) {
-    if (row.pipelines.some((name) => name.startsWith("build_"))) {
+    if (row.has_build) {
       events.push({ time, kind: "calib", label: "new calib", text: "A new calib was built" });
     }
   }

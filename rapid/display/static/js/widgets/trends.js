@@ -18,7 +18,7 @@ const wanted = { metric: null, detector: null, amp: "" };
 const idOf = (one) => [one.metric, one.image_type, one.condition, one.pipeline].join("|");
 const labelOf = (one) => {
   const { title, unit } = quantityOf(one.metric, camera);
-  return `${title}${unit || one.unit ? ` [${unit || one.unit}]` : ""}, ${one.pipeline.startsWith("build_") ? "master " : ""}${one.image_type}${one.condition ? ` ${one.condition}` : ""}`;
+  return `${title}${unit || one.unit ? ` [${unit || one.unit}]` : ""}, ${one.is_master ? "master " : ""}${one.image_type}${one.condition ? ` ${one.condition}` : ""}`;
 };
 const dayMs = (dayObs) => Date.UTC(Math.floor(dayObs / 10_000), (Math.floor(dayObs / 100) % 100) - 1, dayObs % 100, 12);
 
