@@ -14,8 +14,8 @@ from typing import Any
 from pydantic import BaseModel, ConfigDict, Field, field_validator, model_validator
 
 from rapid.base.text.json_text import load_json
+from rapid.definitions.exposure.header_words import filter_to_band
 from rapid.definitions.exposure.times import leap_seconds
-from rapid.definitions.exposure.translate import filter_to_band
 
 _TAI_EPOCH = datetime(1970, 1, 1)  # noqa: DTZ001 - a TAI moment has no zone of its own
 

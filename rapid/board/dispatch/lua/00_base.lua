@@ -124,6 +124,15 @@ local function query_many(command, key, arguments)
   return answers
 end
 
+-- Read fields of a batch into a table by name. A field that is not set is false, as are all those of an unknown batch.
+local function read_batch(c, batch, ...)
+  local values, fields = redis.call('HMGET', c.P .. 'batch:' .. batch, ...), {}
+  for i, name in ipairs({...}) do
+    fields[name] = values[i]
+  end
+  return fields
+end
+
 local function split_job(job)
   local batch, detector = string.match(job, '^(.*)%.(%d+)$')
   return batch, tostring(tonumber(detector))
@@ -226,35 +235,55 @@ local function has_new_outcomes(c, batch, n_finished, n_reasons)
     or (n_reasons ~= nil and redis.call('HLEN', c.P .. 'reasons:' .. batch) > n_reasons)
 end
 
+-- The time of a batch's first summary: when it is complete, soon after its first result, or at its deadline.
+local function find_first_gather_time(c, fields, complete)
+  if complete then
+    return c.now
+  end
+  if fields.first_ms then
+    return math.min(fields.first_ms + fields.gather_ms, tonumber(fields.deadline_ms))
+  end
+  return fields.deadline_ms
+end
+
+-- Whether the last summary of a batch is out of date.
+local function needs_regather(c, batch, fields, complete)
+  local has_become_complete = complete and fields.gathered_open == '1' -- builds and requests wait for that
+  local has_awaited_raws = fields.awaits_raws == '1' -- its verdict is provisional, even if they never come
+  return has_become_complete or has_awaited_raws
+    or has_new_outcomes(c, batch, tonumber(fields.gathered_n), tonumber(fields.gathered_reasons or ''))
+end
+
+-- The time of a later summary. While more results may come, it waits for them, so that they share one summary.
+local function choose_regather_time(c, batch, fields, complete)
+  if complete and not has_deferred_detectors(c, batch) then
+    return c.now
+  end
+  if fields.regather_at then
+    return fields.regather_at
+  end
+
+  local due = (fields.first_ms or c.now) + fields.regather_ms
+  if due <= c.now then
+    due = c.now + fields.regather_ms
+  end
+  redis.call('HSET', c.P .. 'batch:' .. batch, 'regather_at', due) -- so that it stays due if its gatherer dies
+  return due
+end
+
 -- Set the gather timer of a batch after any change of its sets of detectors.
 local function schedule_gather(c, batch)
-  local f = redis.call('HMGET', c.P .. 'batch:' .. batch, 'gathering', 'version', 'gathered_n', 'first_ms', 'gather_ms',
-    'regather_ms', 'deadline_ms', 'final', 'regather_at', 'gathered_open', 'awaits_raws', 'gathered_reasons')
-  if not f[2] or f[1] == '1' then
+  local fields = read_batch(c, batch, 'gathering', 'version', 'final', 'first_ms', 'gather_ms', 'deadline_ms',
+    'regather_ms', 'regather_at', 'gathered_n', 'gathered_reasons', 'gathered_open', 'awaits_raws')
+  if not fields.version or fields.gathering == '1' then
     return -- unknown batch, or a gather is running, which sets the timer at its end
   end
-  local complete = is_complete(c, batch, f[8])
-  if f[2] == '0' then
-    if complete then
-      gather_at(c, batch, c.now)
-    elseif f[4] then
-      gather_at(c, batch, math.min(f[4] + f[5], f[7] + 0))
-    else
-      gather_at(c, batch, f[7])
-    end
-  elseif has_new_outcomes(c, batch, tonumber(f[3]), tonumber(f[12] or '')) or (complete and f[10] == '1') or f[11] == '1' then
-    -- A new summary is also needed if the batch has become complete in any other way, because calibration builds and requests
-    -- wait for that. The same applies if the last summary was waiting for late raws that never came.
-    if complete and not has_deferred_detectors(c, batch) then
-      gather_at(c, batch, c.now)
-    else
-      local due = tonumber(f[9] or '') or (f[4] or c.now) + f[6]
-      if not f[9] then
-        due = due > c.now and due or c.now + f[6]
-        redis.call('HSET', c.P .. 'batch:' .. batch, 'regather_at', due) -- so that it stays due if its gatherer dies
-      end
-      gather_at(c, batch, due)
-    end
+
+  local complete = is_complete(c, batch, fields.final)
+  if fields.version == '0' then
+    gather_at(c, batch, find_first_gather_time(c, fields, complete))
+  elseif needs_regather(c, batch, fields, complete) then
+    gather_at(c, batch, choose_regather_time(c, batch, fields, complete))
   else
     redis.call('ZREM', c.P .. 'gathers', batch)
   end
@@ -262,13 +291,13 @@ end
 
 -- Call this after a detector's result. It reschedules the gather only if the result can change its time, which is rare.
 local function reschedule_after_result(c, batch)
-  local key = c.P .. 'batch:' .. batch
-  local f = redis.call('HMGET', key, 'first_ms', 'version', 'final')
-  if not f[1] then
-    redis.call('HSET', key, 'first_ms', c.now)
+  local fields = read_batch(c, batch, 'first_ms', 'version', 'final')
+  local is_first = not fields.first_ms
+  if is_first then
+    redis.call('HSET', c.P .. 'batch:' .. batch, 'first_ms', c.now)
     touch(c, batch)
   end
-  if not f[1] or f[2] ~= '0' or is_complete(c, batch, f[3]) then
+  if is_first or fields.version ~= '0' or is_complete(c, batch, fields.final) then
     schedule_gather(c, batch)
   end
 end

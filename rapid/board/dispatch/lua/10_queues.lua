@@ -199,92 +199,137 @@ local function pinned_to(c, pool, detector)
   return pins[detector]
 end
 
--- Distribute a batch's jobs: to waiting workers at once, or else into queues. The job of a pinned detector goes to one of
--- its workers. A job goes to the worker that processed its detector last, which has the calibrations in memory; if that
--- worker is busy, the job is reserved for it for grace_ms. All other jobs go to the common queue, which serve_common_queue() serves.
--- score_of_detector overrides the batch's score for single detectors, and may be nil. Returns the number of started jobs.
-local function distribute_jobs(c, batch, detectors, pool, score, grace_ms, score_of_detector)
-  local P, started = c.P, 0
-  local own, owners, held, queue, owner_states = {}, {}, {}, {}, {}
-  local affinity = query_many('HMGET', P .. 'affinity:' .. pool, detectors)
-  local has_pins = redis.call('EXISTS', P .. 'pins:' .. pool) == 1
-  local current, may_start, urgent, known
+local function append_pair(list, first, second)
+  list[#list + 1] = first
+  list[#list + 1] = second
+end
+
+-- What the jobs with a score may do in the present worker mode.
+local function describe_priority(c, pool, score)
+  local current = is_current(c, pool, score)
+  return {score = score, is_current = current, may_start = current or c.mode ~= 'waiting',
+    may_preempt = current and c.mode == 'preempting'}
+end
+
+-- A job's owner is the worker that processed its detector last, and has the calibrations in memory. Returns false for one
+-- that is gone. limit is the number of jobs that it waits for.
+local function read_owner(c, pool, id)
+  if not redis.call('ZSCORE', c.P .. 'workers', id) then
+    return false
+  end
+  local limit = 0
+  if redis.call('ZSCORE', c.P .. 'parked:' .. pool, id) then
+    limit = math.min(tonumber(redis.call('HGET', c.P .. 'worker:' .. id, 'limit') or '1'), JOBS_PER_CLAIM)
+  end
+  return {limit = limit, starting = {}, reserved = {}}
+end
+
+-- Whether an owner starts a job at once. It takes one job of the backlog, or several current ones with the same score.
+local function can_start(owner, priority)
+  if not priority.may_start or #owner.starting >= owner.limit then
+    return false
+  end
+  return #owner.starting == 0 or (priority.is_current and owner.score == priority.score)
+end
+
+-- Choose the placement of each job, without writing anything. Returns the pinned jobs, the owners by id with their jobs,
+-- and the entries for the common queue.
+local function place_jobs(c, batch, detectors, pool, score, score_of_detector)
+  local pinned, owners, pooled, priorities = {}, {}, {}, {}
+  local affinity = query_many('HMGET', c.P .. 'affinity:' .. pool, detectors)
+  local has_pins = redis.call('EXISTS', c.P .. 'pins:' .. pool) == 1
+
   for i, detector in ipairs(detectors) do
     local job = make_job_id(batch, detector)
-    local job_score = score_of_detector and score_of_detector[detector] or score
-    if job_score ~= known then
-      known, current = job_score, is_current(c, pool, job_score)
-      may_start, urgent = current or c.mode ~= 'waiting', current and c.mode == 'preempting'
+    local job_score = score_of_detector[detector] or score
+    local priority = priorities[job_score] or describe_priority(c, pool, job_score)
+    priorities[job_score] = priority
+
+    local pins = has_pins and pinned_to(c, pool, detector)
+    local owner_id = affinity[i]
+    if owner_id and owners[owner_id] == nil then
+      owners[owner_id] = read_owner(c, pool, owner_id)
     end
-    local pins, owner = has_pins and pinned_to(c, pool, detector), affinity[i]
-    if owner and not owner_states[owner] then
-      -- state: gone, busy or parked; a parked worker takes as many jobs as it asked for, all with the same score.
-      local state = redis.call('ZSCORE', P .. 'workers', owner) and
-        (redis.call('ZSCORE', P .. 'parked:' .. pool, owner) and 'parked' or 'busy') or 'gone'
-      owner_states[owner] = {state = state, jobs = {}, room = state == 'parked' and 1 or 0,
-        limit = state == 'parked' and tonumber(redis.call('HGET', P .. 'worker:' .. owner, 'limit') or '1')}
-    end
-    local owner_state = owner and owner_states[owner]
+    local owner = owners[owner_id]
+
     if pins then
-      local taker
-      for id in string.gmatch(pins, '[^,]+') do
-        if may_start and not taker and redis.call('HGET', P .. 'worker:' .. id, 'state') == 'parked' then
-          taker = id
-        end
-      end
-      if taker then
-        lease_to_parked_worker(c, {job}, read_worker(c, taker), pool, job_score)
-        started = started + 1
-      else
-        redis.call('ZADD', P .. 'pinned:' .. pool .. ':' .. detector, job_score, job)
-        for id in string.gmatch(urgent and pins or '', '[^,]+') do
-          if order_preempt(c, id, pool) then
-            break
-          end
-        end
-      end
-    elseif owner_state and may_start and owner_state.room > 0 and (not owner_state.score or owner_state.score == job_score) then
-      if not owner_state.score then
-        owner_state.score, owner_state.room = job_score, current and math.min(owner_state.limit, JOBS_PER_CLAIM) or 1
-      end
-      owner_state.jobs[#owner_state.jobs + 1] = job
-      owner_state.room = owner_state.room - 1
-    elseif owner_state and owner_state.state ~= 'gone' then
-      local entries = own[owner]
-      if not entries then
-        entries = {}
-        own[owner] = entries
-      end
-      entries[#entries + 1] = job_score
-      entries[#entries + 1] = job
-      owners[#owners + 1] = job
-      owners[#owners + 1] = owner
-      local place = grace_ms > 0 and held or queue
-      place[#place + 1] = job_score
-      place[#place + 1] = job
-      if grace_ms > 0 and urgent then
-        order_preempt(c, owner, pool)
-      end
+      table.insert(pinned, {id = job, detector = detector, priority = priority, pins = pins})
+    elseif not owner then
+      append_pair(pooled, job_score, job)
+    elseif can_start(owner, priority) then
+      table.insert(owner.starting, job)
+      owner.score = job_score
     else
-      queue[#queue + 1] = job_score
-      queue[#queue + 1] = job
+      append_pair(owner.reserved, job_score, job)
+      owner.is_preempted = owner.is_preempted or priority.may_preempt
     end
   end
-  for id, owner_state in pairs(owner_states) do
-    if #owner_state.jobs > 0 then
-      lease_to_parked_worker(c, owner_state.jobs, read_worker(c, id), pool, owner_state.score, true)
-      started = started + #owner_state.jobs
+  return pinned, owners, pooled
+end
+
+-- Give a job to a waiting worker that is pinned to its detector, or else queue it for them. Returns whether it started.
+local function assign_pinned_job(c, pool, job)
+  local priority = job.priority
+  for id in string.gmatch(job.pins, '[^,]+') do
+    if priority.may_start and redis.call('HGET', c.P .. 'worker:' .. id, 'state') == 'parked' then
+      lease_to_parked_worker(c, {job.id}, read_worker(c, id), pool, priority.score)
+      return true
     end
   end
-  for owner, entries in pairs(own) do
-    call_many('ZADD', P .. 'own:' .. pool .. ':' .. owner, entries)
+
+  redis.call('ZADD', c.P .. 'pinned:' .. pool .. ':' .. job.detector, priority.score, job.id)
+  for id in string.gmatch(job.pins, '[^,]+') do
+    if priority.may_preempt and order_preempt(c, id, pool) then
+      break
+    end
   end
-  call_many('HSET', P .. 'owners:' .. pool, owners)
-  call_many('ZADD', P .. 'queue:' .. pool, queue)
-  if #held > 0 then
-    call_many('ZADD', P .. 'held:' .. pool, held)
-    if not redis.call('ZSCORE', P .. 'timers', 'H' .. batch) then
-      set_timer(c, 'H' .. batch, c.now + grace_ms)
+  return false
+end
+
+-- Queue the jobs of busy owners. Other workers may take them after grace_ms.
+local function reserve_jobs(c, batch, pool, owners, grace_ms)
+  local entries, owner_of_job = {}, {}
+  for id, owner in pairs(owners) do
+    local reserved = owner and owner.reserved or {}
+    call_many('ZADD', c.P .. 'own:' .. pool .. ':' .. id, reserved)
+    for i = 1, #reserved, 2 do
+      append_pair(entries, reserved[i], reserved[i + 1])
+      append_pair(owner_of_job, reserved[i + 1], id)
+    end
+    if grace_ms > 0 and owner and owner.is_preempted then
+      order_preempt(c, id, pool)
+    end
+  end
+  call_many('HSET', c.P .. 'owners:' .. pool, owner_of_job)
+
+  if grace_ms <= 0 then
+    return call_many('ZADD', c.P .. 'queue:' .. pool, entries)
+  end
+  call_many('ZADD', c.P .. 'held:' .. pool, entries)
+  if #entries > 0 and not redis.call('ZSCORE', c.P .. 'timers', 'H' .. batch) then
+    set_timer(c, 'H' .. batch, c.now + grace_ms)
+  end
+end
+
+-- Distribute a batch's jobs: to their pinned workers, to their owners, or to the common queue, which serve_common_queue()
+-- serves. score_of_detector overrides the batch's score for single detectors, and may be nil. Returns the number of
+-- started jobs.
+local function distribute_jobs(c, batch, detectors, pool, score, grace_ms, score_of_detector)
+  local pinned, owners, pooled = place_jobs(c, batch, detectors, pool, score, score_of_detector or {})
+
+  call_many('ZADD', c.P .. 'queue:' .. pool, pooled)
+  reserve_jobs(c, batch, pool, owners, grace_ms)
+
+  local started = 0
+  for id, owner in pairs(owners) do
+    if owner and #owner.starting > 0 then
+      lease_to_parked_worker(c, owner.starting, read_worker(c, id), pool, owner.score, true)
+      started = started + #owner.starting
+    end
+  end
+  for _, job in ipairs(pinned) do
+    if assign_pinned_job(c, pool, job) then
+      started = started + 1
     end
   end
   return started
