@@ -144,6 +144,10 @@ class ArrivingExposure:
         """The raw that provides its metadata."""
         return self.headers.winner
 
+    def list_finished_before(self, pipeline: str) -> frozenset[int]:
+        """Return the detectors that had results of a pipeline at its first arrival."""
+        return (self.finished_by_pipeline or {}).get(pipeline, frozenset())
+
     def forget_headers_before(self, replacement: RawHeader) -> None:
         """Begin a new vote with a raw that was retaken or corrected, unless it is only a guider's."""
         if not replacement.info.is_guider:

@@ -1,6 +1,6 @@
 """Add each arriving raw to its exposure, and enqueue the exposures' jobs, newest exposure first.
 
-`decide` and `batch_plans` make the decisions, and `exposures` holds the state. An unusable raw, message or exposure
+`decide`, `batch_plans` and `batch_specs` decide, and `exposures` holds the state. An unusable raw, message or exposure
 is quarantined with the reason, and all others continue. While a store is unavailable, exposures wait. The work ends only
 when another head has become the leader (`RefusedError`).
 """
@@ -8,11 +8,12 @@ when another head has become the leader (`RefusedError`).
 import asyncio
 import time
 from datetime import UTC, datetime, timedelta
+from typing import Any
 
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.models import BatchKey, BatchSpec
+from rapid.board.dispatch.models import BatchKey, BatchSpec, PostReceipt
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.ids import chronological_key
@@ -22,8 +23,9 @@ from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import BadRecordError, RapidError, RawError, RefusedError, StoreError, WrongCameraError
 from rapid.head.arrival_queue import MAX_WAITING_RAWS, ArrivalQueue, RawSource
-from rapid.head.batch_plans import expected_detectors, plan_batches
-from rapid.head.batch_tracker import BatchTracker
+from rapid.head.batch_plans import BatchPlan, expected_detectors, plan_batches
+from rapid.head.batch_specs import ExposureToPost
+from rapid.head.batch_tracker import BatchTracker, StoredBatch
 from rapid.head.camera_clock import CameraClock, get_modification_time
 from rapid.head.chooser import ProcessingChooser
 from rapid.head.decide import ProcessingChoice
@@ -35,8 +37,6 @@ from rapid.head.requests.open_requests import OpenRequests
 from rapid.outside.arrival.arrival_filter import format_uri, make_quarantine
 from rapid.outside.arrival.models import Arrival, ExpectedSensors, RawArrived, RawHeader, RawQuarantined, RawVersion
 from rapid.outside.arrival.source import get_raw_header
-from rapid.stores.exclusions.decide import merge_config
-from rapid.stores.results.models import Scalar
 
 log = structlog.get_logger()
 
@@ -189,16 +189,30 @@ class FanOut:
         info = exposure.info
         if info is None:
             return
-        if exposure.finished_by_pipeline is None:
-            exposure.finished_by_pipeline = await asyncio.to_thread(
-                self._results.finished_detectors, self._camera.name, exposure.exposure_id, run=PROMPT
-            )
-        stamp = await self._get_stamp(exposure, info)
+
+        await self._recover_history(exposure, info)
         enqueued_record = await self._enqueued_raws.record_new_raws(exposure)
         info = exposure.info or info  # if a raw's header was updated, use the new metadata
+
         choice = await self._get_choice(exposure, info)
+        plans = self._plan_batches(exposure, choice)
+        to_post = ExposureToPost(exposure, info, choice, self._describe(exposure, info))
+
         uris_to_reprocess: set[str] = set()
-        plans = plan_batches(
+        for plan in plans:
+            receipt = await self._post(to_post, plan)
+            if receipt is not None and not receipt.created:
+                uris_to_reprocess |= self._reprocess_replacements(to_post, plan)
+
+        exposure.is_enqueued = True
+        exposure.enqueued_info = info
+        self._record_enqueued_raws(exposure, enqueued_record, [plan.pipeline for plan in plans], uris_to_reprocess)
+        if exposure.quarantine_reasons:
+            await self._quarantine.report_to_job_queue(exposure)
+        self._requests.notify_exposure_enqueued(exposure.exposure_id)
+
+    def _plan_batches(self, exposure: ArrivingExposure, choice: ProcessingChoice) -> list[BatchPlan]:
+        return plan_batches(
             exposure.raws.values(),
             camera=self._camera,
             registry=self._registry,
@@ -207,80 +221,55 @@ class FanOut:
             excluded=choice.excluded,
             pipelines=choice.pipelines,
         )
-        for plan in plans:
-            pipeline = load_pipeline(plan.pipeline, self._registry)
-            key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=plan.pipeline)
-            replacements = {detector: uri for detector, uri in plan.raws.items() if uri in exposure.replacement_uris}
-            summary = None
-            finished: dict[int, dict[str, Scalar]] = {}
-            if stored_detectors := exposure.finished_by_pipeline.get(plan.pipeline):
-                stored_batch = await self._batches.load_stored(key)
-                summary, remaining = stored_batch.summary, plan.expected - plan.excluded.keys()
-                if remaining <= stored_detectors - replacements.keys() and summary and summary.is_complete:
-                    continue  # finished before this head became the leader
-                finished = stored_batch.select_metrics(stored_batch.results.keys() - replacements.keys())
-            metadata = {
-                **info.to_stored(),
-                "file_name": exposure.name_files(self._camera),
-                "posted_after_s": round(time.monotonic() - exposure.first_arrival_s, 3),
-                **(stamp.to_info() if stamp else {}),
-                **exposure.exclusions.metadata,
-            }
-            receipt = await self._batches.enqueue(
-                BatchSpec(
-                    key=key,
-                    camera=self._camera.name,
-                    image_type=info.image_type.value,
-                    expected=plan.expected,
-                    raws=plan.raws,
-                    superseded=plan.superseded,
-                    excluded=plan.excluded,
-                    pool=plan.pool,
-                    is_urgent=pipeline.urgent,
-                    info=metadata,
-                    renews_info=exposure.enqueued_info not in (None, info) and not replacements,
-                    config=merge_config(exposure.exclusions.config_for(pipeline), choice.config_for(pipeline)),
-                    control=dict(choice.control),
-                    finished=finished,
-                    version=summary.version if summary else 0,
-                    summary_finished=min(summary.n_finished, len(finished)) if summary else 0,
-                    time_limit_ms=plan.time_limit_ms,
-                    gather_timeout_ms=choice.timeouts.gather_ms,
-                    regather_timeout_ms=choice.timeouts.regather_ms,
-                    deadline_ms=choice.timeouts.deadline_ms,
-                )
-            )
-            if not receipt.created:
-                is_retaken = not exposure.non_retake_uris.issuperset(replacements.values())
-                self._replaced_raw_reprocessor.add(
-                    key, replacements, day_obs=info.day_obs, info=metadata, is_retaken=is_retaken
-                )
-                uris_to_reprocess |= set(replacements.values())
-            if receipt.queued or receipt.created:
-                log.info(
-                    "exposure posted",
-                    exposure_id=exposure.exposure_id,
-                    pipeline=plan.pipeline,
-                    image_type=info.image_type.value,
-                    n_queued=receipt.queued,
-                    n_expected=len(plan.expected),
-                    created=receipt.created,
-                )
-            exposure.expected_by_pipeline[plan.pipeline] = plan.expected
-            if exposure.read_out_names is not None:
-                await self._job_queue.expect(key, plan.expected)
-        exposure.is_enqueued = True
-        exposure.enqueued_info = info
-        self._record_enqueued_raws(exposure, enqueued_record, [plan.pipeline for plan in plans], uris_to_reprocess)
-        if exposure.quarantine_reasons:
-            await self._quarantine.report_to_job_queue(exposure)
-        self._requests.notify_exposure_enqueued(exposure.exposure_id)
 
-    async def _get_stamp(self, exposure: ArrivingExposure, info: ExposureInfo) -> ArrivalStamp | None:
-        """Return the stamp of an exposure; None while there is only a guider's header without a time."""
+    def _describe(self, exposure: ArrivingExposure, info: ExposureInfo) -> dict[str, Any]:
+        """Return the metadata for an exposure's summaries."""
+        return {
+            **info.to_stored(),
+            "file_name": exposure.name_files(self._camera),
+            "posted_after_s": round(time.monotonic() - exposure.first_arrival_s, 3),
+            **(exposure.stamp.to_info() if exposure.stamp else {}),
+            **exposure.exclusions.metadata,
+        }
+
+    async def _post(self, to_post: ExposureToPost, plan: BatchPlan) -> PostReceipt | None:
+        """Enqueue one batch, or add to it. Return None if an earlier head has finished it."""
+        exposure = to_post.exposure
+        stored = StoredBatch({}, None)
+        if exposure.list_finished_before(plan.pipeline):
+            stored = await self._batches.load_stored(to_post.make_key(plan))
+        if to_post.is_done(plan, stored):
+            return None
+
+        spec = to_post.make_spec(plan, load_pipeline(plan.pipeline, self._registry), stored)
+        receipt = await self._batches.enqueue(spec)
+        _log_post(spec, receipt)
+
+        exposure.expected_by_pipeline[plan.pipeline] = plan.expected
+        if exposure.read_out_names is not None:
+            await self._job_queue.expect(spec.key, plan.expected)
+        return receipt
+
+    def _reprocess_replacements(self, to_post: ExposureToPost, plan: BatchPlan) -> set[str]:
+        """Have the raws that replace those of an existing batch processed, and return their URIs."""
+        replacements = to_post.find_replacements(plan)
+        self._replaced_raw_reprocessor.add(
+            to_post.make_key(plan),
+            replacements,
+            day_obs=to_post.info.day_obs,
+            info=to_post.metadata,
+            is_retaken=not to_post.exposure.non_retake_uris.issuperset(replacements.values()),
+        )
+        return set(replacements.values())
+
+    async def _recover_history(self, exposure: ArrivingExposure, info: ExposureInfo) -> None:
+        """Look up once which results an exposure already has, and its stamp. A guider's header has no time for one."""
+        if exposure.finished_by_pipeline is None:
+            exposure.finished_by_pipeline = await asyncio.to_thread(
+                self._results.finished_detectors, self._camera.name, exposure.exposure_id, run=PROMPT
+            )
         if exposure.stamp is None and not info.is_anonymous_guider:
             exposure.stamp = await self._find_stamp(exposure, info)
-        return exposure.stamp
 
     async def _find_stamp(self, exposure: ArrivingExposure, info: ExposureInfo) -> ArrivalStamp:
         """Return the stamp that an earlier head has given to an exposure, or else a new one."""
@@ -351,3 +340,16 @@ class FanOut:
 def _make_quarantine_record(arrival: RawArrived, error: RawError) -> RawQuarantined:
     record = make_quarantine(arrival.uri, error, arrival.size_bytes)
     return record.model_copy(update={"exposure_id": arrival.exposure_id})
+
+
+def _log_post(spec: BatchSpec, receipt: PostReceipt) -> None:
+    if receipt.queued or receipt.created:
+        log.info(
+            "exposure posted",
+            exposure_id=spec.key.exposure_id,
+            pipeline=spec.key.pipeline,
+            image_type=spec.image_type,
+            n_queued=receipt.queued,
+            n_expected=len(spec.expected),
+            created=receipt.created,
+        )

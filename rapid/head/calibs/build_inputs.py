@@ -1,7 +1,7 @@
 """Find the detectors that have enough usable exposures to build a calib, and explain why the other detectors do not.
 
 A detector that was off or is excluded in its exposures is not a failure: it gets no job, and the build covers the other
-detectors. When a job runs, it checks the exclusions again (`rapid.worker.child`).
+detectors. When a job runs, it checks the exclusions again (`rapid.worker.build_inputs`).
 """
 
 from collections.abc import Collection, Mapping
