@@ -54,6 +54,8 @@ class Gatherer:
     steps
         Functions that add data to a summary, in order. If one fails, the summary gets a note. Only a transient
         `RapidError` makes the whole gather fail, which is then retried.
+    pairing_steps
+        The steps that need both halves of a donut pair. They run first, and again if the other half was stored meanwhile.
     on_stop
         Called at shutdown, before waiting for the running gather jobs.
     on_summary
@@ -71,7 +73,8 @@ class Gatherer:
         results: ResultsStore,
         products: ProductsStore,
         *,
-        steps: tuple[SummaryStep, ...] = (add_focus_sweep, add_donut_pair),
+        steps: tuple[SummaryStep, ...] = (add_focus_sweep,),
+        pairing_steps: tuple[SummaryStep, ...] = (add_donut_pair,),
         on_stop: Callable[[], None] = lambda: None,
         on_summary: Callable[[ExposureSummary], None] = lambda _: None,
         metrics: GatherMetrics | None = None,
@@ -83,7 +86,9 @@ class Gatherer:
         self._job_queue = job_queue
         self._results = results
         self._products = products
-        self._summary_maker = SummaryMaker(results, products, steps=steps, requirements=requirements)
+        self._summary_maker = SummaryMaker(
+            results, products, steps=steps, pairing_steps=pairing_steps, requirements=requirements
+        )
         self._on_stop = on_stop
         self._on_summary = on_summary
         self._lease_ms = lease_ms

@@ -12,16 +12,19 @@ from rapid.gather.wavefront import WavefrontStep
 
 
 def list_summary_steps(
-    *, monitor: SeeingMonitor, thresholds: Path | None, wavefront: WavefrontStep, visits: VisitPipelineStep
+    *, monitor: SeeingMonitor, thresholds: Path | None, visits: VisitPipelineStep
 ) -> tuple[SummaryStep, ...]:
     """Return the steps in their order. The caller starts and stops those that it supplies."""
     return (
         monitor,
         add_focus_sweep,
-        add_donut_pair,
         add_guider_metrics,
         VerificationStep(thresholds),
-        wavefront,
         visits,
         *load_plugin_steps(),
     )
+
+
+def list_pairing_steps(wavefront: WavefrontStep) -> tuple[SummaryStep, ...]:
+    """Return the steps that combine the two sides of focus."""
+    return add_donut_pair, wavefront

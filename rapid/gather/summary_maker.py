@@ -23,9 +23,7 @@ from rapid.errors import RapidError, Retry
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import summarise
 from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_draw
-from rapid.gather.sweep import add_donut_pair
 from rapid.gather.verdict import add_verdict
-from rapid.gather.wavefront import WavefrontStep
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
@@ -50,7 +48,7 @@ class SummaryMaker:
 
     Parameters
     ----------
-    steps, requirements
+    steps, pairing_steps, requirements
         As for `Gatherer`.
 
     Attributes
@@ -66,57 +64,68 @@ class SummaryMaker:
         *,
         steps: tuple[SummaryStep, ...],
         requirements: Path | None,
+        pairing_steps: tuple[SummaryStep, ...] = (),
         draws_mosaics: bool = True,
     ) -> None:
         self._results = results
         self.recent_results = RecentResults(results.engine)
         self._products = RecordingStore(products, results.engine)
         self._steps = steps
+        self._pairing_steps = pairing_steps
         self._requirements = requirements
         self._draws_mosaics = draws_mosaics
         self._drawing_lock, self._array_pool = threading.Lock(), ArrayPool()
 
     def make_summary(self, gather_job: GatherJob) -> ExposureSummary:
         """Make and store one version of a summary. If its mosaics are pending, call `draw_pending_mosaics` later."""
-        start = time.perf_counter()
+        start_s = time.perf_counter()
         summary = summarise(gather_job, run=gather_job.batch.run)
         detector_results = self.recent_results.results_of(summary)
-        if self._draws_mosaics and not gather_job.batch.is_build:
-            if is_slow_to_draw(summary) and not list_entry_points(GATHER_STEPS):
-                summary.timings["mosaic_s"] = 0.0
-            else:
-                with self._drawing_lock:  # one at a time, because the images of a whole focal plane are large
-                    add_mosaics(summary, detector_results, self._products, self._array_pool)
-        self._add_field_metrics(summary, detector_results)
         neighbours = self._list_neighbours(summary)
-        for step in self._steps:
-            self._run_step(step, summary)
+
+        self._add_mosaics(summary, detector_results)
+        self._add_field_metrics(summary, detector_results)
+        self._run_steps(self._pairing_steps, summary)
+        self._run_steps(self._steps, summary)
         add_verdict(summary, self.recent_results, detector_results, requirements=self._requirements)
-        summary.timings["total_s"] = time.perf_counter() - start
-        summary.timings = {name: round(value, 4) for name, value in summary.timings.items()}
-        summary.gathered_at = datetime.now(UTC)
-        summary.provenance = summarise_provenance(
-            summary.pipeline,
-            (result for result in detector_results if result.detector in gather_job.finished),
-            software_version=rapid.__version__,
-            host=socket.gethostname(),
-        )
+        _add_provenance(summary, detector_results, start_s=start_s)
+
         # Store the database row first. The results store refuses it if another gather has taken over the lease, and the
         # exception then keeps this process from writing the JSON document too.
         self._results.put_summary(summary)
-        # The halves of a pair that are gathered at the same time do not find each other. Each looks again once it is
-        # stored, because the active optics cannot wait until the night is settled.
-        if self._list_neighbours(summary) - neighbours:
-            for step in self._steps:
-                if step is add_donut_pair or isinstance(step, WavefrontStep):
-                    self._run_step(step, summary)
+        self._pair_with_new_neighbours(summary, known=neighbours)
+        self._write_document(summary)
+        return self._take_up_afterburners(summary, detector_results)
+
+    def _add_mosaics(self, summary: ExposureSummary, detector_results: list[DetectorResult]) -> None:
+        if summary.is_build or not self._draws_mosaics:
+            return
+        if is_slow_to_draw(summary) and not list_entry_points(GATHER_STEPS):
+            summary.timings["mosaic_s"] = 0.0  # This marks them as pending.
+            return
+        with self._drawing_lock:  # one at a time, because the images of a whole focal plane are large
+            add_mosaics(summary, detector_results, self._products, self._array_pool)
+
+    def _pair_with_new_neighbours(self, summary: ExposureSummary, *, known: set[tuple[int, int]]) -> None:
+        """Pair a stored summary with one that was stored meanwhile.
+
+        The halves of a pair that are gathered at the same time do not find each other, and the active optics cannot wait
+        until the night is settled.
+        """
+        if self._list_neighbours(summary) - known:
+            self._run_steps(self._pairing_steps, summary)
             self._results.put_summary(summary)
+
+    def _write_document(self, summary: ExposureSummary) -> None:
         key = summary_key(summary, kind="summary", extension="json")
         self._products.put(key, summary.model_dump_json().encode(), content_type="application/json")
+
+    def _take_up_afterburners(
+        self, summary: ExposureSummary, detector_results: list[DetectorResult]
+    ) -> ExposureSummary:
+        """Return a stored summary with its afterburners' metrics. One may just have added to the previous version only."""
         if summary.version > 1 or any(result.provenance.afterburner for result in detector_results):
-            # Read the results again: while this version was being made, an afterburner may have finished and added its
-            # metrics to the previous version only.
-            summary = add_afterburner(summary, self.recent_results, self._products) or summary
+            return add_afterburner(summary, self.recent_results, self._products) or summary
         return summary
 
     def draw_pending_mosaics(self, summary: ExposureSummary) -> dict[str, str]:
@@ -139,6 +148,10 @@ class SummaryMaker:
             and other.exposure != summary.exposure
         }
 
+    def _run_steps(self, steps: Iterable[SummaryStep], summary: ExposureSummary) -> None:
+        for step in steps:
+            self._run_step(step, summary)
+
     def _run_step(self, step: SummaryStep, summary: ExposureSummary) -> None:
         name = getattr(step, "__name__", type(step).__name__)
         start = time.perf_counter()
@@ -160,6 +173,21 @@ class SummaryMaker:
         summary.metrics |= field_metrics(camera, {result.detector: result.metrics for result in detector_results})
         summary.metrics |= moon_metrics(summary.info, camera)
         summary.metrics |= sky_brightness(summary.metrics, summary.info, pixel_scale_arcsec=camera.pixel_scale_arcsec)
+
+
+def _add_provenance(summary: ExposureSummary, detector_results: Iterable[DetectorResult], *, start_s: float) -> None:
+    """Record when, how fast and from what a summary was made."""
+    timings = summary.timings | {"total_s": time.perf_counter() - start_s}
+    summary.timings = {name: round(value, 4) for name, value in timings.items()}
+    summary.gathered_at = datetime.now(UTC)
+
+    finished = summary.finished
+    summary.provenance = summarise_provenance(
+        summary.pipeline,
+        (result for result in detector_results if result.detector in finished),
+        software_version=rapid.__version__,
+        host=socket.gethostname(),
+    )
 
 
 def load_plugin_steps() -> tuple[Callable[[ExposureSummary, ResultsStore, ProductsStore], None], ...]:

@@ -277,7 +277,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
     from rapid.gather.plot_queue import PlotQueue
     from rapid.gather.role import Gatherer
     from rapid.gather.seeing_monitor import SeeingMonitor
-    from rapid.gather.steps import list_summary_steps
+    from rapid.gather.steps import list_pairing_steps, list_summary_steps
     from rapid.gather.visit_pipeline import VisitPipelineStep
     from rapid.gather.warm_process import WarmProcess
     from rapid.gather.wavefront import FIT_MODULE, WavefrontStep, expects_wavefronts
@@ -297,9 +297,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
     visits = VisitPipelineStep(settings.products, memory_mb=settings.visit_memory_mb)
     monitor = SeeingMonitor(settings.seeing_monitor)
     monitor.start()
-    steps = list_summary_steps(
-        monitor=monitor, thresholds=check_thresholds(settings), wavefront=wavefront, visits=visits
-    )
+    steps = list_summary_steps(monitor=monitor, thresholds=check_thresholds(settings), visits=visits)
     probes = make_results_probe(results), make_location_probe("products store", settings.products, writes=True)
     async with open_async_job_queue(settings, stop) as job_queue:
         await open_with_retries(job_queue.load_lua_functions, stop)
@@ -317,6 +315,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
             results,
             products,
             steps=(*steps, trends),
+            pairing_steps=list_pairing_steps(wavefront),
             on_stop=wavefront.stop,
             on_summary=plot_queue.enqueue,
             lease_ms=settings.gather_lease_ms,

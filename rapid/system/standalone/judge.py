@@ -23,7 +23,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry, name_bui
 from rapid.errors import RapidError
 from rapid.gather.decide import summarise
 from rapid.gather.seeing_monitor import SeeingMonitor
-from rapid.gather.steps import list_summary_steps
+from rapid.gather.steps import list_pairing_steps, list_summary_steps
 from rapid.gather.summary_maker import SummaryMaker
 from rapid.gather.visit_pipeline import VisitPipelineStep
 from rapid.gather.wavefront import WavefrontStep
@@ -133,9 +133,7 @@ async def judge_exposures(
     monitor.read()
     visits = VisitPipelineStep(child_settings.products_url, memory_mb=settings.visit_memory_mb)
     wavefront = WavefrontStep(budget_s=settings.wavefront_budget_s, n_pairs=settings.wavefront_pairs)
-    steps = list_summary_steps(
-        monitor=monitor, thresholds=child_settings.thresholds, wavefront=wavefront, visits=visits
-    )
+    steps = list_summary_steps(monitor=monitor, thresholds=child_settings.thresholds, visits=visits)
 
     n_processes = min(n_workers, 1 + sum(len(exposure.raws) for exposure in exposures) // MIN_JOBS_PER_PROCESS)
     fork_payload_processes(n_processes)
@@ -143,7 +141,12 @@ async def judge_exposures(
     with contextlib.closing(open_results(child_settings.results_url)) as results:
         products = open_products(child_settings.products_url)
         summary_maker = SummaryMaker(
-            results, products, steps=steps, requirements=check_requirements(settings), draws_mosaics=False
+            results,
+            products,
+            steps=steps,
+            pairing_steps=list_pairing_steps(wavefront),
+            requirements=check_requirements(settings),
+            draws_mosaics=False,
         )
         pool = JobPool(child_settings, results, n_processes=n_processes)
         hindsight = HindsightReporter(results, callbacks.on_verdict, requirements=check_requirements(settings))

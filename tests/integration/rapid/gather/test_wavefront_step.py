@@ -197,7 +197,7 @@ def test_the_wavefront_of_a_pair_is_stored_with_the_later_exposure(night, order)
 @pytest.mark.slow("a joint fit in a process of its own")
 def test_a_pair_whose_halves_are_gathered_at_the_same_time_gets_its_wavefront(night):
     have_looked = threading.Barrier(2, timeout=TIMEOUT_S)
-    steps = (add_donut_pair, WavefrontStep(), lambda *_: have_looked.wait())
+    steps = {"pairing_steps": (add_donut_pair, WavefrontStep()), "steps": (lambda *_: have_looked.wait(),)}
 
     def gather(seq_num: int, z_mm: float) -> ExposureSummary:
         night.add(seq_num, "R22_S11", render_stamp(camera_mm=z_mm, seed=seq_num), image_type="cwfs")
@@ -210,7 +210,7 @@ def test_a_pair_whose_halves_are_gathered_at_the_same_time_gets_its_wavefront(ni
                 "results": {94: {"n_wavefronts": 1, "donut_diameter_px": 130.0}},
             }
         )
-        maker = SummaryMaker(night.results, night.products, steps=steps, requirements=None, draws_mosaics=False)
+        maker = SummaryMaker(night.results, night.products, **steps, requirements=None, draws_mosaics=False)
         return maker.make_summary(job)
 
     with ThreadPoolExecutor() as gathers:
