@@ -11,15 +11,12 @@ ptc. If the configuration selects them, it also uses crosstalk_quadratic, serial
 * ptc (photon transfer curve): ``{amp: {gain, read_noise [electron], turnoff_electron}}``
 """
 
-import threading
 from collections.abc import Mapping
 from functools import partial
-from typing import Any, ClassVar
+from typing import ClassVar
 
 import numpy as np
-from numpy.typing import NDArray
 
-from payloads.array_pool import ArrayPool
 from payloads.calib_pixels import CalibPixels
 from payloads.isr.amp_metrics import measure_amps
 from payloads.isr.assemble import detector_variant_for_raw
@@ -28,7 +25,8 @@ from payloads.isr.colours import equalise_colour_levels, has_colour_filters
 from payloads.isr.config import IsrConfig
 from payloads.isr.corrections import IsrInputsBuilder
 from payloads.isr.cosmic_rays import find_cosmic_rays
-from payloads.isr.fused import PlanePool, calibrate_readout, calibrate_stack, measure_overscans
+from payloads.isr.decoded import buffers, decode_raw
+from payloads.isr.fused import calibrate_stack
 from payloads.isr.inputs import (
     IsrInputs,
     IsrPlanes,
@@ -36,16 +34,12 @@ from payloads.isr.inputs import (
 )
 from payloads.isr.masters import read_master
 from payloads.isr.optional import apply_optional_steps
-from payloads.isr.overscan_noise import measure_parallel_noise
-from payloads.isr.pixel_sample import read_counts
-from payloads.isr.readout import read_float_segments, read_segments
 from payloads.isr.statistics import measure_region
-from payloads.isr.steps import place_amps, run_steps
-from payloads.isr.strips import full_frame_reason, restrict_inputs_to_strips, segment_rows
-from payloads.isr.subtracted_sky import with_subtracted_sky_noise
+from payloads.isr.steps import run_steps
+from payloads.isr.strips import full_frame_reason, restrict_inputs_to_strips
 from payloads.plugin import Calibs, Frame, NoCalibs
 from payloads.raw.guider import measure_stamps
-from payloads.raw.segments import SegmentReader, UndecodedSegments
+from payloads.raw.segments import UndecodedSegments
 from payloads.row_strips import RowStrips
 from rapid.definitions.camera.models import Amp, Box
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
@@ -56,21 +50,6 @@ __all__ = ["Isr", "IsrConfig"]
 
 COUNT_METRICS = ("n_saturated", "n_suspect", "n_bad", "n_cosmic_rays", "n_cosmic_ray_px")
 """Metrics that are counts, and so scale with the number of rows."""
-
-
-class _Buffers(threading.local):
-    """The large buffers of signature removal, 200 MB for an LSSTCam CCD.
-
-    All `Isr` objects of a thread share them, because a worker has one for each pipeline and runs one at a time. Planes
-    that a frame still uses are never handed out again.
-    """
-
-    def __init__(self) -> None:
-        self.pool, self.strip_pool = PlanePool(), PlanePool()
-        self.scratch = ArrayPool()
-
-
-_buffers = _Buffers()
 
 
 class Isr:
@@ -150,44 +129,16 @@ class Isr:
         """Decode a raw and apply those of the frame's calibs that improve it. Return the corrections and their result."""
         # Release an image that this frame may still have from an earlier run.
         frame.image = frame.mask = frame.variance = frame.blocks = None
-        frame.strips = strips = self._choose_strips(frame)
+        frame.strips = self._choose_strips(frame)
         make_inputs = partial(self._make_inputs, segments=segments, earlier_steps=frame.applied)
-        inputs = make_inputs(frame)
 
-        def review(counts: NDArray[Any], *, is_in_readout_order: bool) -> IsrInputs:
-            read = partial(
-                read_counts, counts=counts, inputs=inputs, planes=planes, is_in_readout_order=is_in_readout_order
-            )
-            return CalibReview(frame, make_inputs, read).run(inputs) if self.config.gain else inputs
+        decoded = decode_raw(segments, make_inputs(frame), frame.strips)
 
-        pool, rows = _buffers.pool, np.arange(segments.shape[0])
-        if strips is not None:
-            pool, rows = _buffers.strip_pool, segment_rows(segments.amps[0].data, strips, segments.shape[0])
-        planes, readout = pool.acquire(inputs.layout, len(rows), segments.shape[1])
-        chosen_rows = None if strips is None else rows
-        # The kernels for these corrections do not expect values that are not finite.
-        accepts_floats = inputs.crosstalk is None and inputs.quadratic_crosstalk is None and inputs.linearity is None
-        is_read = accepts_floats and read_float_segments(segments, inputs.layout, readout, rows=chosen_rows)
-        if is_read or read_segments(segments, inputs.layout, readout, _buffers.scratch, rows=chosen_rows):
-            measure_overscans(readout, inputs, planes)
-            reviewed = review(readout.values, is_in_readout_order=True)
-            planes.parallel_levels *= (reviewed.gain / inputs.gain)[:, None]  # Another flat may bring other gains.
-            inputs = with_subtracted_sky_noise(reviewed, readout.values)
-            calibrate_readout(readout, inputs, planes)
-            overscan_rows = readout.parallel
-        else:
-            stack = SegmentReader().read_all(segments).pixels.take(rows, axis=1)
-            inputs = with_subtracted_sky_noise(inputs, stack)
-            imaging_box, counts = inputs.layout.data, planes.image
-            place_amps(stack[:, *imaging_box.slices], inputs.layout, counts)
-            planes = run_steps(stack, inputs.with_calibs_cut_to_strips())
-            if (reviewed := review(counts, is_in_readout_order=False)) is not inputs:
-                inputs = with_subtracted_sky_noise(reviewed, stack)
-                planes = run_steps(stack, inputs.with_calibs_cut_to_strips())
-            overscan_rows = stack[:, slice(*inputs.layout.parallel_rows or (0, 0)), imaging_box.x0 : imaging_box.x1]
-        if inputs.layout.serial_columns is None and inputs.parallel_overscan:
-            planes.overscan_noise[:] = [measure_parallel_noise(amp_rows) for amp_rows in overscan_rows]
-        return inputs, planes
+        inputs = decoded.inputs
+        if self.config.gain:
+            inputs = CalibReview(frame, make_inputs, decoded.read_counts).run(inputs)
+
+        return decoded.calibrate(inputs)
 
     def _calibrate_master(self, frame: Frame, structure: FitsStructure) -> None:
         """Apply the corrections that the program which made a master has left out."""
@@ -206,7 +157,7 @@ class Isr:
         if has_colour_filters(frame.header) and not frame.info.image_type.is_calibration:
             equalise_colour_levels(planes.image)  # the means of the blocks stay the same
             frame.applied.append("colours")
-        apply_optional_steps(frame, inputs, planes, self.config, _buffers.scratch, excluded=excluded)
+        apply_optional_steps(frame, inputs, planes, self.config, buffers.scratch, excluded=excluded)
         frame.image, frame.mask, frame.variance = planes.image, planes.mask, planes.variance
         frame.binned = planes.binned
         measure_amps(frame, inputs, planes, excluded)

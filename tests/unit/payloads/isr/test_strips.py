@@ -76,7 +76,7 @@ def test_small_ccds_use_all_rows():
 
 def test_steps_on_whole_planes_get_the_calibs_cut_to_the_strips(monkeypatch):
     fused = calibrate(make_raw(), 0.25)
-    monkeypatch.setattr("payloads.isr.payload.read_segments", lambda *_, **__: False)  # as for a raw of floats
+    monkeypatch.setattr("payloads.isr.decoded.read_segments", lambda *_, **__: False)  # as for a raw of floats
     by_steps = calibrate(make_raw(), 0.25)
     np.testing.assert_array_equal(by_steps.mask, fused.mask)
     np.testing.assert_allclose(by_steps.image, fused.image, rtol=1e-4, atol=0.05)
