@@ -56,6 +56,7 @@ from rapid.definitions.pipeline.store import load_pipeline
 from rapid.stores.calibs.store import CalibCache, CalibStore
 from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.store import ResultsStore, open_results
+from rapid.worker.builds import run_build
 from rapid.worker.run import PipelineRunner, RawInput
 from replay.simulated.job_costs import BUILT_IN_COSTS, fit_costs
 
@@ -80,7 +81,8 @@ def build_calibs(raws: SharedPixelRaws, detector_id: int) -> dict[str, PackedCal
     calibs = {}
     for kind, members in inputs.items():
         pipeline, newest = load_pipeline(f"build_{kind}"), members[-1][1]()
-        frame = runner.run(newest, pipeline=pipeline, camera=raws.camera, calibs=planes, inputs=members).frame
+        prepared = runner.prepare(newest, pipeline=pipeline, camera=raws.camera, calibs=planes)
+        frame = run_build(runner, prepared, dict(members), camera=raws.camera).frame
         calib = calibs[kind] = pack_calib(kind, frame.image, frame.variance, frame.counts)
         planes[kind] = CalibPlane(
             kind,

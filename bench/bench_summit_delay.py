@@ -51,7 +51,7 @@ from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
-from rapid.worker.child import write_binned_fits, write_table_json
+from rapid.worker.product_writer import write_binned_fits, write_table_json
 from rapid.worker.run import PipelineRunner, RawInput
 from replay.simulated.fits_writer import raw_bytes
 from replay.simulated.job_costs import BUILT_IN_COSTS

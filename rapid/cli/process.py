@@ -21,7 +21,9 @@ from rapid.definitions.exposure.formats import choose_format
 from rapid.definitions.exposure.identity import has_id_from_time
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import split_stand_in_uri
+from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline.store import load_pipeline
+from rapid.definitions.pipeline_kinds import JobKind
 from rapid.errors import (
     HeaderError,
     NotFoundError,
@@ -32,6 +34,9 @@ from rapid.errors import (
     WrongCameraError,
 )
 from rapid.outside.arrival.decide import FileKind
+
+if TYPE_CHECKING:
+    from rapid.worker.run import PipelineRun, PipelineRunner, RawInput
 
 if TYPE_CHECKING:
     from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
@@ -82,7 +87,7 @@ def process(
             data = read_data()
             numbered_uri = _assign_sequence_number(uri, raw_camera, data, sequence_assigners)
             with show_compilation_progress():
-                run = runner.run(RawInput(uri=numbered_uri, data=data), pipeline=selected_pipeline, camera=raw_camera)
+                run = _run(runner, RawInput(uri=numbered_uri, data=data), selected_pipeline, raw_camera)
             _check_unique_exposure_id(
                 run.frame.info, uri, run.result.provenance.raw_sha256, first_raw_by_id, camera=raw_camera
             )
@@ -90,7 +95,7 @@ def process(
                 run.result.products.update(_write_images(run, write_images, force=force))
         except Exception as error:  # noqa: BLE001 - this raw has failed, but the others are still processed
             has_failed = True
-            from rapid.worker.child import describe_error
+            from rapid.worker.job_errors import describe_error
 
             details = error.to_dict() if isinstance(error, RapidError) else describe_error(error)
             _print_result({"file": uri, "error": details}, as_json=as_json)
@@ -100,6 +105,15 @@ def process(
         )
     if has_failed:
         raise typer.Exit(1)
+
+
+def _run(runner: "PipelineRunner", raw: "RawInput", pipeline: Pipeline | None, camera: Camera | None) -> "PipelineRun":
+    if pipeline is None or pipeline.job_kind is not JobKind.AFTERBURNER:
+        return runner.run(raw, pipeline=pipeline, camera=camera)
+
+    from rapid.worker.afterburners import run_afterburner
+
+    return run_afterburner(runner, runner.prepare(raw, pipeline=pipeline, camera=camera))
 
 
 def _split_raws(

@@ -11,7 +11,7 @@ from payloads.plugin import Payload
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.translate import filter_to_band
+from rapid.definitions.exposure.header_words import filter_to_band
 from rapid.errors import RapidError
 from rapid.stores.calibs.store import CalibCache
 from rapid.stores.results.models import CalibRecord

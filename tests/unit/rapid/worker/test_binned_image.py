@@ -9,7 +9,7 @@ import pytest
 from astropy.io import fits
 
 from payloads.focal_plane.binned_images import read_binned
-from rapid.worker.child import write_binned_fits
+from rapid.worker.product_writer import write_binned_fits
 from tests.support.records import make_result
 
 

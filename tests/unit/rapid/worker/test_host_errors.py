@@ -5,7 +5,7 @@ import errno
 import pytest
 
 from rapid.errors import BadRecordError, PayloadError, PayloadRetryError, StoreError
-from rapid.worker.child import describe_error
+from rapid.worker.job_errors import describe_error
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,94 @@
+"""Run an *afterburner*: the slow second stage of a pipeline, which adds to the stored result of a raw."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from payloads.plugin import Frame
+from rapid.board.dispatch.models import PROMPT, Job
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
+from rapid.errors import PayloadRetryError
+from rapid.stores.calibs.store import CalibStore, PinnedCalibs
+from rapid.stores.results.store import ResultsStore
+from rapid.worker.messages import ChildReply
+from rapid.worker.product_writer import ProductWriter
+from rapid.worker.raw_reader import RawReader
+from rapid.worker.run import PipelineRun, PipelineRunner, PreparedRun, run_payloads
+
+
+@dataclass(frozen=True)
+class AfterburnerJobs:
+    """Runs the afterburners of one worker."""
+
+    runner: PipelineRunner
+    raws: RawReader
+    products: ProductWriter
+    results: ResultsStore
+    calibs: CalibStore
+
+    def run(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
+        """Measure what an afterburner adds, and write its products."""
+        base_pipeline = base_pipeline_name(pipeline.name)
+        raw = self.raws.read(job, camera)
+        calibs = self._find_calibs(job, base_pipeline)
+
+        prepared = self.runner.prepare(raw, pipeline=pipeline, camera=camera, calibs=calibs)
+        run = run_afterburner(self.runner, prepared, run_label=job.batch.run)
+
+        self.products.write(run, provenance_kind="afterburner_provenance")
+        return ChildReply(result=run.result, joins=base_pipeline)
+
+    def _find_calibs(self, job: Job, pipeline: str | None) -> PinnedCalibs:
+        """Return the calibs of the result that an afterburner extends, so that it measures the same image."""
+        base_results = self.results.results(
+            job.batch.exposure_id, camera=job.camera, run=job.batch.run, pipeline=pipeline, detector=job.detector
+        )
+        if not base_results:
+            message = f"no {pipeline} of exposure {job.batch.exposure_id} detector {job.detector} to add to"
+            raise PayloadRetryError(message, exposure=job.batch.exposure_id, detector=job.detector)
+        return PinnedCalibs(self.calibs, self.results, job.camera, base_results[0].provenance.calibs)
+
+
+def run_afterburner(runner: PipelineRunner, prepared: PreparedRun, *, run_label: str = PROMPT) -> PipelineRun:
+    """Return what an afterburner adds. Its first payload only makes the image again, whose metrics are already stored."""
+    frame = prepared.frame
+    timings = run_payloads(frame, prepared.payloads[:1], needs_variance=True)
+    snapshot = _FrameSnapshot.take(frame)
+
+    timings |= run_payloads(frame, prepared.payloads[1:], needs_variance=runner.needs_variance)
+    snapshot.remove_unchanged(frame)
+    return runner.describe(prepared, timings, run_label=run_label)
+
+
+@dataclass(frozen=True)
+class _FrameSnapshot:
+    """A snapshot of a frame's results, for finding what later payloads have added."""
+
+    metrics: dict[str, Any]
+    amps: dict[str, dict[str, Any]]
+    tables: frozenset[str]
+    files: frozenset[str]
+
+    @classmethod
+    def take(cls, frame: Frame) -> "_FrameSnapshot":
+        """Record the contents of a frame."""
+        amps = {amp: dict(values) for amp, values in frame.amps.items()}
+        return cls(dict(frame.metrics), amps, frozenset(frame.tables), frozenset(frame.files))
+
+    def remove_unchanged(self, frame: Frame) -> None:
+        """Remove from a frame all values that have not changed since this snapshot."""
+        frame.metrics = _select_changed(frame.metrics, self.metrics)
+        changed = {amp: _select_changed(values, self.amps.get(amp, {})) for amp, values in frame.amps.items()}
+        frame.amps = {amp: values for amp, values in changed.items() if values}
+        frame.tables = {name: table for name, table in frame.tables.items() if name not in self.tables}
+        frame.files = {name: file for name, file in frame.files.items() if name not in self.files}
+        frame.binned = None
+
+
+def _select_changed(values: Mapping[str, Any], snapshot_values: Mapping[str, Any]) -> dict[str, Any]:
+    def is_same(name: str) -> bool:
+        new, old = values[name], snapshot_values[name]
+        return bool(new == old) or (new != new and old != old)  # only NaN differs from itself
+
+    return {name: value for name, value in values.items() if name not in snapshot_values or not is_same(name)}

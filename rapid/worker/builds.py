@@ -1,0 +1,163 @@
+"""Run a *build*: a job that combines several exposures of a detector into a calib, such as a master bias."""
+
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass
+from functools import partial
+
+from payloads.plugin import EXCLUDED, Frame
+from rapid.board.dispatch.models import PROMPT, Job
+from rapid.definitions.calib_kinds import GAINS
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
+from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.pipeline.models import Pipeline
+from rapid.errors import PayloadError
+from rapid.stores.results.models import CalibState, DetectorResult
+from rapid.stores.results.store import ResultsStore
+from rapid.worker.build_inputs import BuildInputFinder, BuildInputs
+from rapid.worker.messages import ChildReply
+from rapid.worker.new_calibs import CalibRegistrar
+from rapid.worker.product_writer import ProductWriter
+from rapid.worker.raw_reader import RawReader, read_raw_of_result
+from rapid.worker.run import (
+    ExcludedAmpsLookup,
+    PipelineRun,
+    PipelineRunner,
+    PreparedRun,
+    RawInput,
+    make_frame,
+    run_payloads,
+)
+
+RawLoaders = Mapping[int, Callable[[], RawInput]]
+"""The functions that read the raws of a build, by exposure id, oldest first."""
+
+MAX_REASONS_LENGTH = 1000
+"""Maximum stored length of the reasons for which inputs were left out."""
+
+
+@dataclass(frozen=True)
+class BuildJobs:
+    """Runs the builds of one worker."""
+
+    runner: PipelineRunner
+    raws: RawReader
+    products: ProductWriter
+    results: ResultsStore
+    registrar: CalibRegistrar
+
+    def run(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
+        """Combine the inputs of a job, and register the calib."""
+        finder = BuildInputFinder(self.results)
+        inputs = finder.find(job, camera)
+        get_excluded_amps = partial(finder.find_excluded_amps, camera)
+
+        # A detector that lacks the last exposure of a series is built from its newest one.
+        newest_raw = self.raws.read(job, camera, exposure_id=inputs.find_exposure(job.raw_uri))
+        loaders = self._make_loaders(inputs, newest_raw, camera)
+
+        prepared = self.runner.prepare(newest_raw, pipeline=pipeline, camera=camera)
+        run = run_build(
+            self.runner, prepared, loaders, camera=camera, run_label=job.batch.run, get_excluded_amps=get_excluded_amps
+        )
+        run.result = self._move_to_batch(_describe_inputs(run, inputs), job)
+        self.products.write(run)
+        if pipeline.builds == GAINS.name:
+            return ChildReply(result=run.result)
+
+        combined = {
+            exposure_id: load for exposure_id, load in loaders.items() if exposure_id not in run.frame.skipped_inputs
+        }
+        record = self.registrar.register(run, pipeline, combined, get_excluded_amps=get_excluded_amps)
+        is_certified = record.state is CalibState.CERTIFIED
+        return ChildReply(result=run.result, certified=record.calib_id if is_certified else None)
+
+    def _make_loaders(self, inputs: BuildInputs, newest_raw: RawInput, camera: Camera) -> RawLoaders:
+        locator = self.raws.make_locator(camera)
+
+        def load(result: DetectorResult) -> RawInput:
+            if result.exposure == newest_raw.exposure_id:
+                return newest_raw
+            return read_raw_of_result(locator, result)
+
+        return {exposure_id: partial(load, result) for exposure_id, result in inputs.results.items()}
+
+    def _move_to_batch(self, result: DetectorResult, job: Job) -> DetectorResult:
+        """Return a result with the exposure of its batch, so that the calibs of all detectors form one set."""
+        exposure_id = job.batch.exposure_id
+        if result.exposure == exposure_id:
+            return result
+
+        starts = (summary.metadata.begin for summary in self.results.summary_versions(job.camera, exposure_id))
+        return result.model_copy(
+            update={
+                "exposure": exposure_id,
+                "day_obs": exposure_id_to_day_obs(exposure_id),
+                "seq_num": exposure_id_to_seq_num(exposure_id),
+                "begin": next(filter(None, starts), result.begin),
+            }
+        )
+
+
+def run_build(
+    runner: PipelineRunner,
+    prepared: PreparedRun,
+    loaders: RawLoaders,
+    *,
+    camera: Camera,
+    run_label: str = PROMPT,
+    get_excluded_amps: ExcludedAmpsLookup = lambda _: {},
+) -> PipelineRun:
+    """Combine raws, of which ``prepared`` has the newest.
+
+    All inputs get the calibs of the newest. A calib may become valid in the middle of a sequence, for example from
+    another build of that sequence, and would then treat its exposures differently.
+    """
+    frame = prepared.frame
+    calibs = frame.calibs
+    checksums: dict[str, str] = {}
+
+    def load_frame(exposure_id: int) -> Frame:
+        raw = loaders[exposure_id]()
+        if str(exposure_id) not in checksums:  # a payload may load an input more than once
+            checksums[str(exposure_id)] = runner.compute_checksum(raw)
+
+        input_frame, info = make_frame(raw, camera=camera, calibs=calibs)
+        _check_readout_mode(info, newest=prepared.info)
+        input_frame.excluded_amps = get_excluded_amps(info)
+        return input_frame
+
+    frame.input_ids = tuple(loaders)
+    frame.inputs = [partial(load_frame, exposure_id) for exposure_id in loaders]
+    timings = run_payloads(frame, prepared.payloads, needs_variance=True)
+    frame.inputs = []  # They refer to the frame, which would stay in memory until the next garbage collection.
+
+    run = runner.describe(prepared, timings, run_label=run_label)
+    run.result.provenance.inputs = list(loaders)
+    run.result.provenance.input_sha256 = checksums
+    return run
+
+
+def _check_readout_mode(info: ExposureInfo, *, newest: ExposureInfo) -> None:
+    if info.readout_mode != newest.readout_mode:
+        mode, newest_mode = (one.readout_mode or "the default" for one in (info, newest))
+        raise PayloadError(f"exposure {info.exposure_id} has the readout mode {mode}, the newest one {newest_mode}")
+
+
+def _describe_inputs(run: PipelineRun, inputs: BuildInputs) -> DetectorResult:
+    """Return the result of a build with the checksums of all inputs, and with what it has left out."""
+    result = run.result
+
+    # A build that reuses existing masters does not read its input raws, so take their recorded checksums.
+    recorded = {str(exposure_id): one.provenance.raw_sha256 for exposure_id, one in sorted(inputs.results.items())}
+    provenance = result.provenance.model_copy(update={"input_sha256": recorded | result.provenance.input_sha256})
+
+    excluded_amps = {amp: {EXCLUDED: reason} for amp, reason in run.frame.excluded_amps.items()}
+
+    metrics = dict(result.metrics)
+    if skipped := inputs.skipped | run.frame.skipped_inputs:
+        reasons = "; ".join(f"{exposure_id}: {reason}" for exposure_id, reason in skipped.items())
+        metrics["n_inputs_excluded"] = len(skipped)
+        metrics["inputs_excluded"] = reasons[:MAX_REASONS_LENGTH]
+
+    return result.model_copy(update={"provenance": provenance, "amps": result.amps | excluded_amps, "metrics": metrics})

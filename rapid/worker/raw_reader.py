@@ -1,0 +1,54 @@
+"""Read the raws of jobs, and make sure that each file is still the exposure that is wanted."""
+
+from rapid.board.dispatch.models import Job
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.detector_files import has_assigned_number
+from rapid.errors import NotFoundError, StoreError
+from rapid.outside.arrival.raw_locator import RawLocator
+from rapid.outside.arrival.source import read_raw
+from rapid.stores.results.models import DetectorResult
+from rapid.stores.results.store import ResultsStore
+from rapid.worker.run import RawInput, RawUnavailableError
+
+
+class RawReader:
+    """Reads raws for one worker. Its methods raise `RawUnavailableError` for a raw that is gone.
+
+    Parameters
+    ----------
+    raws
+        Where to search for raws that have been moved.
+    """
+
+    def __init__(self, results: ResultsStore, raws: str) -> None:
+        self._results = results
+        self._raws = raws
+
+    def make_locator(self, camera: Camera) -> RawLocator:
+        """Return a locator for the raws of one job."""
+        return RawLocator.for_role(camera, self._results, self._raws)
+
+    def read(self, job: Job, camera: Camera, *, exposure_id: int | None = None) -> RawInput:
+        """Return the raw of a job, which by default must be that of its batch's exposure."""
+        exposure_id = exposure_id or job.batch.exposure_id
+        raw = _read_raw(job.raw_uri, exposure_id, job.detector)
+
+        # The header of a raw whose number was assigned does not tell whether it is still the job's exposure.
+        if has_assigned_number(raw.uri) and self.make_locator(camera).is_replaced(raw.uri, exposure_id, job.detector):
+            raise RawUnavailableError.replaced(raw.uri, exposure_id)
+        return raw
+
+
+def read_raw_of_result(locator: RawLocator, result: DetectorResult) -> RawInput:
+    """Return the raw of a stored result, from wherever it is now."""
+    (raw,) = locator.describe([result])
+    if (file := locator.locate(raw)) is None:
+        raise RawUnavailableError.replaced(result.provenance.raw, result.exposure)
+    return _read_raw(raw.uri_in(file), result.exposure, result.detector)
+
+
+def _read_raw(uri: str, exposure_id: int, detector: int) -> RawInput:
+    try:
+        return RawInput(uri=uri, data=read_raw(uri), exposure_id=exposure_id, detector=detector)
+    except (NotFoundError, StoreError) as error:
+        raise RawUnavailableError(error, uri) from error
