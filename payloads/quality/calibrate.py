@@ -174,7 +174,7 @@ class StarCalibrator:
         Parameters
         ----------
         stars
-            As from `payloads.quality.payload.star_columns`; gains two columns.
+            As from `payloads.quality.metrics.star_columns`; gains two columns.
         gain
             Electron per unit of the image.
         """

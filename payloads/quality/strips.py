@@ -8,6 +8,7 @@ import numpy as np
 from payloads.measured import as_finite_float
 from payloads.plugin import Frame
 from payloads.quality.sky import SkyBackground
+from payloads.quality.star_field import StarField, find_scale_arcsec
 from payloads.quality.streaks import MAX_AXIS_SLOPE
 
 MIN_STARS, MIN_STARS_PER_CAMERA = 10, 100
@@ -34,15 +35,15 @@ STREAK_AXIS_RATIO = 2.0
 """Minimum ratio of length to width for a fragment of a streak. The halo of a star is rounder."""
 
 
-def full_frame_reason(frame: Frame, sky: SkyBackground) -> str | None:
+def full_frame_reason(frame: Frame, field: StarField) -> str | None:
     """Return the reason why an image must be measured again with all rows, or None if its strips are enough."""
     if frame.strips is None:
         return None
     strip_height = frame.strips.strip_height
-    scale_arcsec = frame.camera.plate_scale_arcsec_per_mm * frame.detector.pixel_mm
+    scale_arcsec = find_scale_arcsec(frame)
 
     def metric_or_zero(name: str) -> float:
-        return as_finite_float(frame.metrics.get(name)) or 0.0
+        return as_finite_float(field.metrics.get(name)) or 0.0
 
     if metric_or_zero("source_length_arcsec") > MAX_SOURCE_LENGTH_FRACTION * strip_height * scale_arcsec:
         return "wide or trailed stars"
@@ -52,9 +53,9 @@ def full_frame_reason(frame: Frame, sky: SkyBackground) -> str | None:
         return "few stars"
     if metric_or_zero("n_catalogue_stars") and not metric_or_zero("n_astrometry_stars"):
         return "no match with the catalogue"
-    if _is_uneven(frame.areas):
+    if _is_uneven(field.areas):
         return "an uneven image"
-    return "a streak" if _has_streak_fragment(sky, strip_height // sky.bin_factor) else None
+    return "a streak" if _has_streak_fragment(field.sky, strip_height // field.sky.bin_factor) else None
 
 
 def _is_uneven(areas: Mapping[str, list[float | None]]) -> bool:

@@ -18,11 +18,12 @@ from rapid.definitions.exposure.common_keys import (
 )
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.definitions.exposure.header_words import parse_image_type
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
+from rapid.definitions.exposure.ordinary_translator import OrdinaryTranslator
 from rapid.definitions.exposure.processed_files import count_processing_indications, find_origin
 from rapid.definitions.exposure.times import is_time_scale
-from rapid.definitions.exposure.translate import Translator, parse_image_type
 
 EXPOSURE_NUMBER_KEYS = (
     "EXPNUM",
@@ -67,7 +68,7 @@ def combine_headers(files: Sequence[SampleRaw]) -> dict[str, Any]:
 def read_filter(values: HeaderValues, instrument_preset: InstrumentPreset) -> str | None:
     """Return the filter name of a raw, which combines the filters if there are several wheels."""
     combined_wheel_filters = filter_in_wheels(values, instrument_preset.headers.get("filter_wheels", ()))
-    return combined_wheel_filters or values.text(*FILTER_KEYS) or Translator().physical_filter(values)
+    return combined_wheel_filters or values.text(*FILTER_KEYS) or OrdinaryTranslator().physical_filter(values)
 
 
 def choose_header_preset(values: HeaderValues, instrument: str) -> str:

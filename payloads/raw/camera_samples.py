@@ -10,9 +10,10 @@ from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.definitions.exposure.header_words import parse_image_type
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.optics_keys import pixel_area_deg2
-from rapid.definitions.exposure.translate import merge_headers, parse_image_type
+from rapid.definitions.exposure.translate import merge_headers
 from rapid.errors import CorruptRawError
 
 SampleRaw = tuple[Path, FitsStructure]

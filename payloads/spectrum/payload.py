@@ -10,7 +10,7 @@ from payloads.close_ups.cutouts import Cutout
 from payloads.mask import SAT
 from payloads.measured import as_finite_float
 from payloads.plugin import Frame, PayloadConfig
-from payloads.quality.payload import sky_metrics
+from payloads.quality.metrics import sky_metrics
 from payloads.quality.sky import measure_sky
 from payloads.spectrum.kernels import assign_wavelengths, cut_along_trace, extract_spectrum, find_zero_order
 from payloads.spectrum.quality import (

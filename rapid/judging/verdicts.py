@@ -13,9 +13,10 @@ from pathlib import Path
 import structlog
 
 from payloads.verdict.dark_sky import with_dark_sky
-from payloads.verdict.features.extract import extract_features, read_setup
+from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import ReferenceExposure
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, ExposureSetup, Features
+from payloads.verdict.features.setup import read_setup
 from payloads.verdict.features.units import convert_to_camera, with_gain_of_camera
 from payloads.verdict.grades import SEVERITY
 from payloads.verdict.identity_cache import cache_by_identity

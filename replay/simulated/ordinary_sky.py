@@ -17,7 +17,7 @@ from payloads.focal_plane.sky_angles import moon_metrics
 from payloads.night.sun import find_night_limits
 from rapid.definitions.camera.geometry import corners_mm
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.translate import filter_to_band
+from rapid.definitions.exposure.header_words import filter_to_band
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError
 from replay.simulated import sky_model

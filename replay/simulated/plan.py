@@ -20,12 +20,12 @@ from rapid.base.text.validation_errors import describe_file_error, locate_first_
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.header_words import filter_to_band
 from rapid.definitions.exposure.identifier_parsing import find_detectors
 from rapid.definitions.exposure.ids import make_exposure_id
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.naming import make_obs_id
 from rapid.definitions.exposure.site_fields import DayNumber
-from rapid.definitions.exposure.translate import filter_to_band
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError, NotFoundError
 from replay.simulated.as_built import AsBuilt, AsBuiltTelescope

@@ -9,7 +9,7 @@ import numpy as np
 from payloads.astrometry.catalogue import write_catalogue
 from payloads.astrometry.matching import Pointing, pixels_to_field_angle, unproject
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.translate import filter_to_band
+from rapid.definitions.exposure.header_words import filter_to_band
 from replay.simulated.plan import PlannedExposure
 from replay.simulated.render import list_field_stars
 

@@ -6,8 +6,8 @@ They follow the real headers of 2024 to 2026 in ``tests/headers`` of lsst/obs_ls
 import math
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.header_words import filter_to_band
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.translate import filter_to_band
 from replay.simulated.fits_writer import CardValue
 from replay.simulated.plan import PlannedExposure
 from replay.simulated.rubin_scripts import RUBIN_CAMERAS

@@ -26,25 +26,42 @@ MISSING_REASONS = {
 """Why a detector is missing, by its state. One that was not read out has no state."""
 
 
+def _read_expected_states(
+    summary: SummaryLike, camera: Camera, late_detectors: frozenset[int]
+) -> dict[int, str | None]:
+    """Return the state of each science CCD from which a result is expected."""
+    states = {
+        detector_id: "queued" if detector_id in late_detectors - camera.known_dead_ids else status.state
+        for detector_id, status in summary.detectors.items()
+    }
+    selected = camera.science_ids if selects_all_detectors(summary.control) else camera.science_ids & states.keys()
+    return {
+        detector_id: states.get(detector_id)
+        for detector_id in selected
+        if states.get(detector_id) not in NOT_EXPECTED_STATES
+        and not (detector_id in camera.known_dead_ids and states.get(detector_id) in ABSENT_STATES)
+    }
+
+
+def count_pending(summary: SummaryLike, camera: Camera, late_detectors: frozenset[int]) -> int:
+    """Return the number of science CCDs whose results are still to come."""
+    return sum(state in PENDING_STATES for state in _read_expected_states(summary, camera, late_detectors).values())
+
+
 def measure_electronics(
-    summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike], *, late_detectors: frozenset[int]
+    summary: SummaryLike,
+    camera: Camera,
+    rows: Sequence[DetectorLike],
+    *,
+    late_detectors: frozenset[int],
+    has_swapped_parts: bool = False,
 ) -> Electronics:
     """Return which science CCDs are missing and which amplifiers are faulty.
 
     ``late_detectors`` are CCDs whose raws may still arrive. They count as pending, not as missing. The
     camera's known faults count as neither missing nor faulty.
     """
-    states = {
-        detector_id: "queued" if detector_id in late_detectors - camera.known_dead_ids else status.state
-        for detector_id, status in summary.detectors.items()
-    }
-    selected = camera.science_ids if selects_all_detectors(summary.control) else camera.science_ids & states.keys()
-    expected = {
-        detector_id: states.get(detector_id)
-        for detector_id in selected
-        if states.get(detector_id) not in NOT_EXPECTED_STATES
-        and not (detector_id in camera.known_dead_ids and states.get(detector_id) in ABSENT_STATES)
-    }
+    expected = _read_expected_states(summary, camera, late_detectors)
     missing = {
         detector_id: MISSING_REASONS[state]
         for detector_id, state in sorted(expected.items())
@@ -78,7 +95,8 @@ def measure_electronics(
     return Electronics(
         n_expected=len(expected),
         n_results=len(rows),
-        n_pending=sum(state in PENDING_STATES for state in expected.values()),
+        n_pending=count_pending(summary, camera, late_detectors),
+        has_swapped_parts=has_swapped_parts,
         missing=tuple(sorted(camera.by_id[detector_id].name for detector_id in missing)),
         missing_reason=Counter(missing.values()).most_common(1)[0][0] if missing else "",
         n_amplifiers=faults.n_amps,

@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from itertools import tee
 from typing import Any
 
@@ -10,12 +10,16 @@ import numpy as np
 
 from payloads.gaussian import MAX_HIT_FWHM_PX
 from payloads.measured import as_finite_float
-from payloads.quality.bands import find_band, find_wavelength_nm, standardise_fwhm
 from payloads.verdict.dark_sky import find_dark_sky_e_s
 from payloads.verdict.features.areas import compare_areas, read_areas
 from payloads.verdict.features.background import measure_background
 from payloads.verdict.features.contradictions import check_setup
-from payloads.verdict.features.detectors import measure_electronics, measure_faulty_fractions, measure_saturation
+from payloads.verdict.features.detectors import (
+    count_pending,
+    measure_electronics,
+    measure_faulty_fractions,
+    measure_saturation,
+)
 from payloads.verdict.features.exchanged_parts import has_exchanged_parts
 from payloads.verdict.features.inputs import (
     DetectorLike,
@@ -23,7 +27,6 @@ from payloads.verdict.features.inputs import (
     SummaryLike,
     finite_median,
     read_column,
-    read_gain,
 )
 from payloads.verdict.features.models import (
     CATALOGUE_SYSTEM,
@@ -51,74 +54,35 @@ from payloads.verdict.features.psf import (
     measure_psf,
     measure_sources,
 )
-from payloads.verdict.features.quorum import find_consensus
+from payloads.verdict.features.quorum import Consensus, find_consensus
 from payloads.verdict.features.regions import find_regions
+from payloads.verdict.features.setup import read_setup
 from payloads.verdict.features.telescope_state import read_telescope_state
-from payloads.verdict.grades import LimitedQuantity
-from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.star_shapes import MIN_RING_OR_TRAIL_FRACTION
-from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
-from rapid.definitions.exposure.purpose import find_purpose
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.exposure.times import tai_to_utc
 
 MIN_BROKEN_FRACTION = 0.5
 """Fraction of faulty amplifiers at which a whole CCD counts as unusable."""
 
-_find_extent_mm = cache_by_identity(extent_mm)
 
+@dataclass(frozen=True)
+class _Exposure:
+    """A summary with the results of its science detectors, and its camera in the mode in which it was read out."""
 
-def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike] = ()) -> ExposureSetup:
-    """Return how an exposure was taken."""
-    header = StoredMetadata(summary.info)
-    unbinned_pixel_arcsec, camera = camera.pixel_scale_arcsec, camera_in_mode(camera, header.readout_mode)
-    band = find_band(header.band, header.physical_filter)
-    zenith_factor = standardise_fwhm(1.0, airmass=header.airmass, band=band, physical_filter=header.physical_filter)
-    monitor_seeing = header.seeing_arcsec
-    x_min, x_max, y_min, y_max = _find_extent_mm(camera)
-    limits = {**(summary.info.get("requirements") or {}), **(summary.control.get("requirements") or {})}
-    provenance = getattr(rows[0], "provenance", None) if rows else None
-    has_coordinates = bool(header.ra_deg or header.dec_deg)  # Software without a mount writes zeros.
-    return ExposureSetup(
-        camera=camera.name,
-        image_type=summary.image_type,
-        purpose=find_purpose(summary.image_type, summary.info),
-        is_said_closed=summary.info.get("can_see_sky") is False,
-        begin=tai_to_utc(header.begin),
-        exposure_time_s=header.exposure_time_s,
-        physical_filter=header.physical_filter or "",
-        band=band,
-        wavelength_nm=find_wavelength_nm(band, header.physical_filter),
-        readout_mode=header.readout_mode,
-        program=header.program,
-        target=header.object_name,
-        is_moving_target=header.is_moving_target,
-        is_deliberately_defocused=header.is_deliberately_defocused,
-        ra_deg=header.ra_deg if has_coordinates else None,
-        dec_deg=header.dec_deg if has_coordinates else None,
-        airmass=header.airmass,
-        zenith_factor=zenith_factor or 1.0,
-        monitor_arcsec=monitor_seeing / zenith_factor
-        if monitor_seeing and zenith_factor and monitor_seeing > 0
-        else None,
-        focus_position_mm=header.focus_z_mm,
-        focuser_unit=camera.headers.focus and (camera.headers.focus.unit_name, camera.headers.focus.unit_mm),
-        temperature_c=as_finite_float(summary.info.get("temperature_c")),
-        pixel_arcsec=header.pixel_scale_arcsec or camera.pixel_scale_arcsec,
-        unbinned_pixel_arcsec=unbinned_pixel_arcsec,
-        gain=read_gain(rows, camera),
-        is_gain_of_camera=True,
-        has_pixel_scale=camera.has_pixel_scale,
-        field_arcsec=min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm,
-        has_hexapod=camera.has_hexapod,
-        corrections=None if provenance is None else tuple(sorted(provenance.calibs)),
-        calib_problem=next((str(text) for row in rows if (text := row.metrics.get("calib_problem"))), None),
-        limits={name: limit for name in LimitedQuantity if (limit := as_finite_float(limits.get(name))) is not None},
-        header_conflicts={conflict.code: conflict.message for conflict in header.header_conflicts},
-    )
+    summary: SummaryLike
+    camera: Camera
+    rows: Sequence[DetectorLike]
+
+    @property
+    def exposure_id(self) -> int:
+        return getattr(self.summary, "exposure", 0)
+
+    @property
+    def day_obs(self) -> int:
+        return getattr(self.summary, "day_obs", StoredMetadata(self.summary.info).day_obs or 0)
 
 
 def extract_features(
@@ -153,73 +117,126 @@ def extract_features(
         Whether a final verdict will follow. The optical model is then not fitted, because the fit takes time, and because
         two verdicts on one exposure must not both advise a move of the camera hexapod.
     """
-    metrics: Mapping[str, Any] = {**(auxiliary or {}), **summary.metrics}
-    header, setup = StoredMetadata(summary.info), read_setup(summary, camera, rows)
-    camera = camera_in_mode(camera, setup.readout_mode)
-    exposure_id = getattr(summary, "exposure", 0)
-    electronics = measure_electronics(summary, camera, rows, late_detectors=late_detectors)
-    day_obs = getattr(summary, "day_obs", header.day_obs or 0)
+    header_setup = read_setup(summary, camera, rows)
+    camera = camera_in_mode(camera, header_setup.readout_mode)
+    exposure = _Exposure(summary, camera, rows)
     if rows and all(row.metrics.get("quality_mode") == "spectrum" for row in rows):
-        return Features(
-            exposure_id=exposure_id, day_obs=day_obs, setup=setup, electronics=electronics, is_spectrum=True
-        )
+        return _describe_unmeasured_spectrum(exposure, header_setup, late_detectors)
 
-    agreed, metrics, outliers = find_consensus(rows, metrics, n_pending=electronics.n_pending)
-    if any(row.metrics.get(f"seam_{axis}_px") is not None for row in agreed for axis in ("row", "column")):
-        electronics = electronics.model_copy(update={"has_swapped_parts": True})
-    psf, sources = measure_psf(metrics, agreed, setup), measure_sources(agreed, setup, camera)
-    setup = check_setup(setup, psf, agreed)
-    if psf is not None and not (is_provisional or electronics.n_pending or setup.is_defocused):
-        is_trailed = find_smeared_detectors(rows)  # Leaving a CCD out of the fit needs no quorum.
-        budget = measure_budget(psf, metrics, agreed, setup, camera, has_trails_or_doubles=is_trailed)
-        psf = psf.model_copy(update={"budget": budget})
+    n_pending = count_pending(summary, camera, late_detectors)
+    consensus = find_consensus(rows, {**(auxiliary or {}), **summary.metrics}, n_pending=n_pending)
 
-    if not rows:
-        flux = _read_median_transparency(metrics)
-    elif uses_catalogue(agreed):
-        flux = replace(measure_against_catalogue(agreed), rows=rows)
-    elif setup.is_defocused:
-        flux = FluxMeasurement(rows, reason="the stars are out of focus on purpose")
-    else:
-        references, witnesses = tee(references)
-        if has_exchanged_parts(rows, witnesses, camera):
-            electronics = electronics.model_copy(update={"has_swapped_parts": True})
-        flux = measure_against_references(
-            rows, summary.info, references, exposure_id=exposure_id, setup=setup, psf=psf, camera=camera
-        )
-    if sources is not None:
-        names = tuple(camera.by_id[detector].name for detector in outliers)
-        sources = sources.model_copy(
-            update={"n_known": flux.n_known, "is_recognised": flux.is_recognised, "outliers": names}
-        )
+    psf = measure_psf(consensus.metrics, consensus.rows, header_setup)
+    setup = check_setup(header_setup, psf, consensus.rows)
+    if psf is not None and not (is_provisional or n_pending or setup.is_defocused):
+        psf = _with_blur_budget(psf, exposure, consensus, setup)
+
+    references, witnesses = tee(references)
+    has_swapped_parts = _has_swapped_parts(exposure, consensus, setup, witnesses)
+    electronics = measure_electronics(
+        summary, camera, rows, late_detectors=late_detectors, has_swapped_parts=has_swapped_parts
+    )
+
+    flux = _measure_flux(exposure, consensus, references, setup=setup, psf=psf)
+    sources = measure_sources(consensus, flux, header_setup, camera)
     if psf and sources and _are_hits(psf, sources, setup):
-        psf, flux = None, FluxMeasurement(rows, reason="there are too few stars")
-        sources = sources.model_copy(update={"n_stars": 0, "n_star_like": 0, "is_recognised": None})
+        psf = None
+        flux = FluxMeasurement(rows, reason="there are too few stars")
+        sources = _without_stars(sources)
 
     dark_sky_e_s = find_dark_sky_e_s(requirements.dark_sky_e_s.get(camera.name, {}), setup.configuration, setup.band)
-    background = measure_background(metrics, agreed, setup, camera, dark_sky_e_s=dark_sky_e_s)
+    background = measure_background(consensus.metrics, consensus.rows, setup, camera, dark_sky_e_s=dark_sky_e_s)
     dark_level_e = background.dark_level_e if background else None
     regions, best_region_mag = _measure_regions(flux.rows, camera, setup, electronics, dark_level_e=dark_level_e)
-    photometry = flux.photometry
-    if photometry is not None:
-        has_same_flux = other_filter is not None and has_same_fluxes(rows, summary.info, other_filter, camera)
-        same_flux_filter = other_filter.features.setup.physical_filter if other_filter and has_same_flux else None
-        photometry = photometry.model_copy(
-            update={"best_region_mag": best_region_mag, "same_as_filter": same_flux_filter}
-        )
+
     return Features(
-        exposure_id=exposure_id,
-        day_obs=day_obs,
+        exposure_id=exposure.exposure_id,
+        day_obs=exposure.day_obs,
         setup=setup,
         electronics=electronics,
         sources=sources,
         psf=psf,
-        photometry=photometry,
+        photometry=_describe_photometry(exposure, flux, best_region_mag=best_region_mag, other_filter=other_filter),
         no_photometry_reason=flux.reason,
         background=background,
         regions=regions,
-        telescope=read_telescope_state(summary.info, metrics),
+        telescope=read_telescope_state(summary.info, consensus.metrics),
     )
+
+
+def _describe_unmeasured_spectrum(
+    exposure: _Exposure, setup: ExposureSetup, late_detectors: frozenset[int]
+) -> Features:
+    """Return the features of a spectrum that a pipeline for stars has recognised."""
+    electronics = measure_electronics(exposure.summary, exposure.camera, exposure.rows, late_detectors=late_detectors)
+    return Features(
+        exposure_id=exposure.exposure_id,
+        day_obs=exposure.day_obs,
+        setup=setup,
+        electronics=electronics,
+        is_spectrum=True,
+    )
+
+
+def _with_blur_budget(psf: Psf, exposure: _Exposure, consensus: Consensus, setup: ExposureSetup) -> Psf:
+    is_smeared = find_smeared_detectors(exposure.rows)  # Leaving a CCD out of the fit needs no quorum.
+    budget = measure_budget(
+        psf, consensus.metrics, consensus.rows, setup, exposure.camera, has_trails_or_doubles=is_smeared
+    )
+    return psf.model_copy(update={"budget": budget})
+
+
+def _has_swapped_parts(
+    exposure: _Exposure, consensus: Consensus, setup: ExposureSetup, references: Iterable[ReferenceExposure]
+) -> bool:
+    """Return whether a seam, or the stars of an earlier exposure, show that parts of the image have changed places."""
+    if any(row.metrics.get(f"seam_{axis}_px") is not None for row in consensus.rows for axis in ("row", "column")):
+        return True
+    if not exposure.rows or uses_catalogue(consensus.rows) or setup.is_defocused:
+        return False
+    return has_exchanged_parts(exposure.rows, references, exposure.camera)
+
+
+def _measure_flux(
+    exposure: _Exposure,
+    consensus: Consensus,
+    references: Iterable[ReferenceExposure],
+    *,
+    setup: ExposureSetup,
+    psf: Psf | None,
+) -> FluxMeasurement:
+    """Compare the stars with the catalogue, or else with earlier exposures."""
+    rows = exposure.rows
+    if not rows:
+        return _read_median_transparency(consensus.metrics)
+    if uses_catalogue(consensus.rows):
+        return replace(measure_against_catalogue(consensus.rows), rows=rows)
+    if setup.is_defocused:
+        return FluxMeasurement(rows, reason="the stars are out of focus on purpose")
+    return measure_against_references(
+        rows,
+        exposure.summary.info,
+        references,
+        exposure_id=exposure.exposure_id,
+        setup=setup,
+        psf=psf,
+        camera=exposure.camera,
+    )
+
+
+def _describe_photometry(
+    exposure: _Exposure, flux: FluxMeasurement, *, best_region_mag: float, other_filter: ReferenceExposure | None
+) -> Photometry | None:
+    if flux.photometry is None:
+        return None
+    same_as_filter = None
+    if other_filter and has_same_fluxes(exposure.rows, exposure.summary.info, other_filter, exposure.camera):
+        same_as_filter = other_filter.features.setup.physical_filter
+    return flux.photometry.model_copy(update={"best_region_mag": best_region_mag, "same_as_filter": same_as_filter})
+
+
+def _without_stars(sources: Sources) -> Sources:
+    return sources.model_copy(update={"n_stars": 0, "n_star_like": 0, "is_recognised": None})
 
 
 def _are_hits(psf: Psf, sources: Sources, setup: ExposureSetup) -> bool:
@@ -256,6 +273,7 @@ def _measure_regions(
     factors = compare_areas(areas, dark_sky_e=dark_level_e, unvignetted_radius_deg=camera.unvignetted_radius_deg)
     if setup.is_defocused:
         factors = factors.without_psf_losses()
+
     regions = find_regions(
         areas,
         factors,
@@ -264,8 +282,9 @@ def _measure_regions(
         saturated=measure_saturation(rows, camera),
         has_trails_or_doubles=find_trailed_or_doubled_detectors(rows),
     )
+
     best_region_flux = finite_median(areas.light[factors.flux_ratio * factors.sharpness * factors.sky_darkness >= 1.0])
     field_flux = finite_median(areas.light)
-    return regions, round(
-        min(-2.5 * math.log10(best_region_flux / field_flux), 0.0), 3
-    ) if best_region_flux and field_flux else 0.0
+    if not (best_region_flux and field_flux):
+        return regions, 0.0
+    return regions, round(min(-2.5 * math.log10(best_region_flux / field_flux), 0.0), 3)

@@ -15,7 +15,8 @@ from payloads.verdict.features.areas import MIN_VIGNETTED_FLUX
 from payloads.verdict.features.faded_stars import find_faded_stars
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, finite_median, read_column
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, ExposureSetup, Photometry, Psf
-from payloads.verdict.features.reference import MIN_STARS_TO_RECOGNISE, StarComparison
+from payloads.verdict.features.reference import StarComparison
+from payloads.verdict.features.star_matching import MIN_STARS_TO_RECOGNISE
 from payloads.verdict.features.units import convert_features
 from payloads.verdict.sky_model import predict_extinction_mag
 from rapid.definitions.camera.models import Camera

@@ -12,7 +12,8 @@ from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, G
 from payloads.verdict.features.blur_budget import TRAIL_ELLIPTICITY, interpret_fit, split_elongation
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
 from payloads.verdict.features.models import BlurBudget, Estimate, ExposureSetup, Psf, Sources
-from payloads.verdict.features.quorum import is_notable_part
+from payloads.verdict.features.photometry import FluxMeasurement
+from payloads.verdict.features.quorum import Consensus, is_notable_part
 from payloads.verdict.features.rotation import measure_arcs
 from payloads.verdict.optics import has_optical_design
 from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, N_SOURCES_FOR_DOUBLES
@@ -100,8 +101,11 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
     )
 
 
-def measure_sources(rows: Sequence[DetectorLike], setup: ExposureSetup, camera: Camera) -> Sources | None:
+def measure_sources(
+    consensus: Consensus, flux: FluxMeasurement, setup: ExposureSetup, camera: Camera
+) -> Sources | None:
     """Return the counts and shapes of the sources; None if no payload has looked for stars."""
+    rows = consensus.rows
     if not any("n_psf_stars" in row.metrics for row in rows):
         return None
 
@@ -114,6 +118,9 @@ def measure_sources(rows: Sequence[DetectorLike], setup: ExposureSetup, camera: 
     ring_px = median("ring_diameter_px")
     offsets = np.hypot(read_column(rows, "pointing_offset_ra_arcsec"), read_column(rows, "pointing_offset_dec_arcsec"))
     return Sources(
+        n_known=flux.n_known,
+        is_recognised=flux.is_recognised,
+        outliers=tuple(camera.by_id[detector].name for detector in consensus.outliers),
         n_sources=total("n_sources"),
         n_stars=total("n_psf_stars"),
         n_star_like=total("n_star_like") or total("n_stars"),  # Other pipelines and older results have only the latter.

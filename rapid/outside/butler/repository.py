@@ -18,8 +18,8 @@ from urllib.parse import urlsplit
 import structlog
 
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.header_words import filter_to_band
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.definitions.exposure.translate import filter_to_band
 from rapid.errors import ConfigurationError, StoreError
 from rapid.outside.butler import records
 from rapid.outside.butler.lazy_import import close_butler, daf_butler

@@ -14,11 +14,11 @@ from payloads.quality.bands import find_band, standardise_fwhm
 from payloads.quality.zero_point import compute_transparency, load_reference_values
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
+from rapid.definitions.exposure.header_words import filter_to_band, parse_image_type
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import tai_to_utc
-from rapid.definitions.exposure.translate import filter_to_band, parse_image_type
 from rapid.definitions.metrics import metric_catalogue
 from rapid.stores.results.models import (
     IMPORTED_PIPELINE,

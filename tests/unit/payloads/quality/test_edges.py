@@ -9,8 +9,9 @@ import pytest
 from payloads.mask import BAD, EDGE, NO_DATA, SAT
 from payloads.quality.background_mesh import clipped_scatter
 from payloads.quality.bands import find_band, standardise_fwhm
+from payloads.quality.metrics import PSF_METRICS
 from payloads.quality.mode import MeasurementMode, choose_mode
-from payloads.quality.payload import PSF_METRICS, ImageQuality, QualityConfig
+from payloads.quality.payload import ImageQuality, QualityConfig
 from payloads.quality.sky import detect_sources, measure_sky
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError

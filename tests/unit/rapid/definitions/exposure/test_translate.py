@@ -6,10 +6,11 @@ from datetime import datetime
 import pytest
 
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.header_words import filter_to_band, parse_image_type
 from rapid.definitions.exposure.identity import identify_ccd_type
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
-from rapid.definitions.exposure.translate import filter_to_band, parse_image_type, translate
+from rapid.definitions.exposure.translate import translate
 from rapid.errors import HeaderError, WrongCameraError
 from tests.unit.rapid.definitions.exposure.raw_headers import lsstcam_header
 
