@@ -38,6 +38,7 @@
  * @property {?number} elevation_deg
  * @property {?number} focus_z_mm
  * @property {string[]} pipelines
+ * @property {boolean} has_build
  * @property {Headline} headline
  * @property {Record<string, number | string | boolean | null>} metrics
  * @property {Record<string, {value: ?number, limit: number, baseline: ?number, judgement: string}>} checks
