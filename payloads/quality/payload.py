@@ -1,6 +1,5 @@
 """The payload ``quality``: image quality of one detector."""
 
-import statistics
 from typing import ClassVar
 
 import numpy as np
@@ -11,7 +10,7 @@ from payloads.quality.config import QualityConfig
 from payloads.quality.margins import mask_margin
 from payloads.quality.metrics import sky_metrics
 from payloads.quality.mode import MeasurementMode, choose_mode, may_show_donuts
-from payloads.quality.saturation import flag_bleeds
+from payloads.quality.saturation import flag_saturation
 from payloads.quality.sky import SkyWorkspace, choose_bin_factor, measure_sky
 from payloads.quality.star_field import StarField, StarFieldMeasurer, find_scale_arcsec
 from payloads.quality.strips import full_frame_reason
@@ -154,13 +153,9 @@ class ImageQuality:
 
 
 def _mark_artefacts(frame: Frame) -> None:
-    """Record an empty margin, seams and bleeds in a frame's mask and metrics, before its stars are measured."""
+    """Record an empty margin, seams and saturation in a frame's mask and metrics, before its stars are measured."""
     if len(frame.detector.amps) == 1 and frame.strips is None:
         mask_margin(frame)
         if frame.raw:
             frame.metrics.update(measure_seams(frame.raw, frame.detector))
-
-    if frame.mask is not None:
-        saturation_e = statistics.median(amp.saturation * amp.gain for amp in frame.detector.amps)
-        if level := flag_bleeds(frame.assembled("quality"), frame.mask, saturation_e / frame.gain):
-            frame.metrics["bleed_level_e"] = level * frame.gain
+    flag_saturation(frame)

@@ -1,9 +1,16 @@
-"""Keep saturated stars and their bleeds out of the measurements of shapes."""
+"""Find saturation in the pixels, for stars and spectra, and keep it out of the measurements of shapes.
+
+The full well of a CCD changes with its voltages, so the camera's definition may be too high. Saturated pixels form a
+plateau with an edge that no optics can draw: the straight side of a bleed, or the shoulder of a clipped profile.
+"""
+
+import statistics
 
 import numpy as np
 from numpy.typing import NDArray
 
 from payloads.mask import MIN_BLEED_LEVEL, NOT_FOR_STATISTICS, SAT, SUSPECT
+from payloads.plugin import Frame
 from payloads.quality.sky import Sources
 
 BLEED_ROWS = 16
@@ -12,25 +19,60 @@ MAX_OUTSIDE, PLATEAU_TOLERANCE = 1 / 3, 0.15
 """Maximum level beside that edge, and the variation within a bleed, relative to its level. Optics draw no such edge."""
 MAX_BRIGHT_FRACTION = 0.05
 """Fraction of bright pixels above which they are the sky or a target, and a sharp edge is a defect."""
+CLIPPED_LEVEL, SHOULDER_LEVEL = 0.95, 0.8
+"""Fractions of a profile's peak above which a pixel is on its top, in spite of the flat, and on its shoulder."""
+MIN_TOP_PX, MIN_TOP_FRACTION = 3, 0.5
+"""Minimum width of a clipped top, and its ratio to the FWHM. A Gaussian has 0.27, and 0.55 if a fifth is cut off."""
+MAX_SHOULDER_RATIO = 0.7
+"""Maximum width of the shoulder relative to the slope below it. Clipping gives at most 0.5, and a blurred disc 0.95."""
+MIN_CLIPPED_ROWS = 3
+"""Number of searched rows that must be clipped at one level. A star that is trailed along the rows gives one."""
+PROFILE_PX = np.arange(-64, 65)
 CORE_PX = np.arange(-2, 3)
 
 
-def flag_bleeds(image: NDArray[np.float32], mask: NDArray[np.int32], saturation: float) -> float | None:
-    """Find bleeds below the nominal saturation, and flag all pixels near their level as suspect.
+def flag_saturation(frame: Frame, *, is_transposed: bool = False) -> float | None:
+    """Find saturation below the nominal level, record it in the metrics, and flag all pixels near it as suspect.
 
-    The full well of a CCD changes with its voltages, so the camera's definition may be too high.
+    Parameters
+    ----------
+    is_transposed
+        Whether the profiles are cut along the columns, as they must be for a spectrum that runs along the rows.
 
     Returns
     -------
     level
-        The level of the lowest bleeds, in the unit of the image and of ``saturation``; None if all are flagged already.
+        The lowest saturated level, in the unit of the image; None if all saturated pixels are flagged already.
     """
-    is_bright = image[:-BLEED_ROWS:BLEED_ROWS, 1:-1] > MIN_BLEED_LEVEL * saturation
+    image, mask = frame.image, frame.mask
+    if image is None or mask is None:
+        return None
+    nominal = statistics.median(amp.saturation * amp.gain for amp in frame.detector.amps) / frame.gain
+
+    level = _find_level(image.T, mask.T, nominal) if is_transposed else _find_level(image, mask, nominal)
+    if level is not None:
+        mask.flat[np.flatnonzero(image > (1.0 - PLATEAU_TOLERANCE) * level)] |= SUSPECT
+        frame.metrics["bleed_level_e"] = level * frame.gain
+    return level
+
+
+def _find_level(image: NDArray[np.float32], mask: NDArray[np.int32], nominal: float) -> float | None:
+    is_bright = image[:-BLEED_ROWS:BLEED_ROWS, 1:-1] > MIN_BLEED_LEVEL * nominal
     candidates = np.flatnonzero(is_bright)
     if not 0 < len(candidates) < MAX_BRIGHT_FRACTION * is_bright.size:
         return None
 
     bands, columns = np.divmod(candidates, is_bright.shape[1])
+    levels = np.append(
+        _measure_bleeds(image, mask, bands, columns), _measure_clipped_tops(image, mask, BLEED_ROWS * np.unique(bands))
+    )
+    return float(levels.min()) if len(levels) else None
+
+
+def _measure_bleeds(
+    image: NDArray[np.float32], mask: NDArray[np.int32], bands: NDArray[np.intp], columns: NDArray[np.intp]
+) -> NDArray[np.float32]:
+    """Return the levels of those bright pixels that are on the side of a bleed."""
     rows = BLEED_ROWS * bands + np.arange(0, BLEED_ROWS + 1, BLEED_ROWS // 4)[:, None]
     left, edge, right = (image[rows, columns + shift] for shift in range(3))
     levels = edge[0]
@@ -39,13 +81,31 @@ def flag_bleeds(image: NDArray[np.float32], mask: NDArray[np.int32], saturation:
 
     is_edge = (deviation < PLATEAU_TOLERANCE * levels) & (np.minimum(left, right) < MAX_OUTSIDE * levels)
     is_unflagged = mask[rows, columns + 1] & (NOT_FOR_STATISTICS | SUSPECT) == 0
-    levels = levels[(is_edge & is_unflagged).all(axis=0)]
-    if not len(levels):
-        return None
+    return np.asarray(levels[(is_edge & is_unflagged).all(axis=0)])
 
-    level = float(levels.min())
-    mask.flat[np.flatnonzero(image > (1.0 - PLATEAU_TOLERANCE) * level)] |= SUSPECT
-    return level
+
+def _measure_clipped_tops(
+    image: NDArray[np.float32], mask: NDArray[np.int32], rows: NDArray[np.intp]
+) -> NDArray[np.float32]:
+    """Return the peaks of those rows whose brightest source is cut off at the same level as in other rows."""
+    columns = image[rows].argmax(axis=1)
+    peaks = image[rows, columns]
+    profiles = image[rows[:, None], (columns[:, None] + PROFILE_PX) % image.shape[1]]
+    floors = profiles.min(axis=1)
+    with np.errstate(invalid="ignore"):
+        top, shoulder, fwhm = (
+            np.count_nonzero(profiles > (floors + fraction * (peaks - floors))[:, None], axis=1)
+            for fraction in (CLIPPED_LEVEL, SHOULDER_LEVEL, 0.5)
+        )
+
+    is_source = (floors < MAX_OUTSIDE * peaks) & (mask[rows, columns] & NOT_FOR_STATISTICS == 0)
+    is_flat = is_source & (top >= MIN_TOP_PX) & (top >= MIN_TOP_FRACTION * fwhm)
+    peaks, top, shoulder, fwhm = (values[is_flat] for values in (peaks, top, shoulder, fwhm))
+
+    # A shoulder is about one pixel wide, so it is measured in all rows of a level together.
+    is_same_level = np.abs(peaks[:, None] - peaks) < (1.0 - CLIPPED_LEVEL) * peaks
+    is_sharp = is_same_level @ (shoulder - top) < MAX_SHOULDER_RATIO * (is_same_level @ (fwhm - shoulder))
+    return np.asarray(peaks[is_sharp & (is_same_level.sum(axis=1) >= MIN_CLIPPED_ROWS)])
 
 
 def is_saturated(mask: NDArray[np.int32], x: NDArray[np.float64], y: NDArray[np.float64]) -> NDArray[np.bool_]:

@@ -1,5 +1,6 @@
 """The payload ``spectrum``: a quick look at a slitless spectrum."""
 
+import math
 from typing import ClassVar, Literal
 
 import numpy as np
@@ -11,6 +12,7 @@ from payloads.mask import SAT
 from payloads.measured import as_finite_float
 from payloads.plugin import Frame, PayloadConfig
 from payloads.quality.metrics import sky_metrics
+from payloads.quality.saturation import CLIPPED_LEVEL, flag_saturation
 from payloads.quality.sky import measure_sky
 from payloads.spectrum.kernels import assign_wavelengths, cut_along_trace, extract_spectrum, find_zero_order
 from payloads.spectrum.quality import (
@@ -24,7 +26,7 @@ from payloads.spectrum.trace import Trace, find_trace
 MIN_WIDTH_ARCSEC = 0.35
 """Width of the sharpest trace that the seeing allows."""
 BLEED_FRACTION = 0.7
-"""Fraction of the nominal saturation level above which a pixel may be a part of a bleed. Full wells differ."""
+"""Fraction of the saturation level above which a pixel may be a part of a bleed. Full wells differ."""
 
 
 class SpectrumQuickLook:
@@ -90,6 +92,7 @@ class SpectrumQuickLook:
         frame.metrics |= sky_metrics(measure_sky(assembled, frame.mask, factor=4, blocks=frame.blocks), frame.gain)
         frame.metrics["sky_noise_e"] = frame.gain * measure_pixel_noise(image)
 
+        flag_saturation(frame, is_transposed=config.dispersion == "x")
         trace = find_trace(
             image,
             threshold_sigma=config.threshold_sigma,
@@ -162,6 +165,7 @@ class SpectrumQuickLook:
         if frame.mask is not None:
             mask = frame.mask if self.config.dispersion == "y" else frame.mask.T
             is_saturated = np.nan_to_num(cut_along_trace(mask, trace, half_width)).astype(np.int64) & SAT != 0
+            is_saturated |= cut_along_trace(image, trace, half_width) > CLIPPED_LEVEL * _get_measured_saturation(frame)
             is_core = np.abs(np.arange(-half_width, half_width + 1)) <= trace.fwhm_px / 2
             metrics["spectrum_saturated_fraction"] = float((is_saturated & is_core)[trace.rows].any(axis=1).mean())
 
@@ -171,5 +175,11 @@ class SpectrumQuickLook:
         frame.files["spectrum_cutout"] = Cutout(frame.gain * order.cutout.T, 0, -half_width).to_file()
 
 
+def _get_measured_saturation(frame: Frame) -> float:
+    """Return the level that `flag_saturation` has found, in the unit of the image; infinite without one."""
+    return (as_finite_float(frame.metrics.get("bleed_level_e")) or math.inf) / frame.gain
+
+
 def _find_bleed_level(frame: Frame) -> float:
-    return BLEED_FRACTION * min(amp.saturation * amp.gain for amp in frame.detector.amps) / frame.gain
+    nominal = min(amp.saturation * amp.gain for amp in frame.detector.amps) / frame.gain
+    return BLEED_FRACTION * min(nominal, _get_measured_saturation(frame))

@@ -132,7 +132,19 @@ def _measure_profiles(image: NDArray[np.float32], n_rows: int, bleed_level: floa
     profiles = blocks.mean(axis=1).astype(np.float64)
     sampled = ndimage.median_filter(profiles[:, ::BACKGROUND_STEP_PX], (1, N_BACKGROUND_STEPS), mode="mirror")
     profiles -= np.repeat(sampled, BACKGROUND_STEP_PX, axis=1)[:, : image.shape[1]]
-    return profiles, np.where(blocks.max(axis=1) > bleed_level, 0.0, profiles)
+    return profiles, _fill_from_sides(profiles, blocks.max(axis=1) > bleed_level)
+
+
+def _fill_from_sides(profiles: Array, is_saturated: NDArray[np.bool_]) -> Array:
+    """Give saturated pixels the level beside them. A bleed then vanishes, whereas a saturated trace has wings."""
+    last = profiles.shape[1] - 1
+    columns = np.arange(last + 1)
+    left = np.maximum.accumulate(np.where(is_saturated, 0, columns), axis=1)
+    right = np.minimum.accumulate(np.where(is_saturated, last, columns)[:, ::-1], axis=1)[:, ::-1]
+
+    # The very next column may be a partly filled one of the bleed.
+    sides = (np.take_along_axis(profiles, side.clip(0, last), axis=1) for side in (left - 1, right + 1))
+    return np.where(is_saturated, np.minimum(*sides), profiles)
 
 
 def _follow(profiles: Array, is_lit: NDArray[np.bool_], start: int, column: float, width: int) -> tuple[Array, Array]:

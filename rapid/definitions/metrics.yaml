@@ -301,7 +301,7 @@ metrics:
   quality_mode: {title: Measurement mode, description: "The kind of image that was measured; photo means stars in focus."}
   stars_may_be_hits: {title: Stars may be cosmic rays, description: "Present if the PSF stars are so sharp or so few that one image cannot tell them from cosmic rays."}
   sky_crowding: {title: Crowding, decimals: 1, description: "Variance of the background relative to that from pixel to pixel, if faint stars or other structure clearly raise it."}
-  bleed_level_e: {title: Level of bleeds, decimals: 0, description: "Present if stars bleed below the camera's saturation level. Pixels near this level are flagged as suspect."}
+  bleed_level_e: {title: Level of bleeds, decimals: 0, description: "Present if stars or a spectrum bleed or clip below the camera's saturation level. Pixels near this level are flagged as suspect."}
   star_count_ok: {title: Enough stars for the PSF, description: "Whether enough stars were found to measure the PSF."}
   n_sources: {title: Detected sources, description: "Number of detected sources."}
   n_psf_stars: {title: Stars used for the PSF, consdb: {detector: n_psf_star, visit: n_psf_star, visit_total: n_psf_star}, description: "Number of stars on which the PSF was measured."}

@@ -10,6 +10,7 @@ from payloads.mask import SAT
 from payloads.spectrum.payload import SpectrumQuickLook
 from payloads.verdict.baselines import ExposureHistory
 from payloads.verdict.features.inputs import DetectorRow, ReferenceExposure
+from payloads.verdict.features.models import MAX_SATURATED_ROWS
 from payloads.verdict.judge import choose_judge, judge_features
 from payloads.verdict.requirements import load_requirements
 from rapid.alerts.blind_spots import GRADE, find_blind_spots
@@ -130,3 +131,41 @@ def test_the_blank_image_of_a_checkout_is_no_fault_by_day(sun_altitude_deg, grad
         "background": features.background.model_copy(update={"sun_altitude_deg": sun_altitude_deg}),
     }
     assert judge_features(features.model_copy(update=changes), ExposureHistory()).judgement == grade
+
+
+def measure_unflagged(*, peak_ratio, level_fraction, bleeds=False, dispersion="y", fwhm_px=11.0, donut_px=0.0):
+    """Return the saturated fraction of a first order whose peak is a multiple of a full well below the nominal one."""
+    rng = np.random.default_rng(1)
+    image = np.zeros((2000, 1400), np.float32)
+    add_spectra(image, np.array([300.0]), np.array([150.0]), np.array([1e7]), make_psf(fwhm_px, donut_px))
+    amps = make_frame(image).detector.amps
+    full_well_e = level_fraction * np.median([amp.saturation * amp.gain for amp in amps])
+    image = rng.poisson(100 + image.clip(0) * peak_ratio * full_well_e / image[400:].max()).astype(np.float32)
+    for column in np.flatnonzero(image.max(axis=0) > full_well_e) if bleeds else ():
+        spill_column(image[:, column], full_well_e)
+    image = (image.clip(max=full_well_e) / rng.normal(1, 0.005, image.shape)).astype(np.float32)
+
+    frame = make_frame(image if dispersion == "y" else np.ascontiguousarray(image.T))
+    frame.unit = "electron"
+    frame.mask = np.zeros(frame.image.shape, np.int32)
+    SpectrumQuickLook(SpectrumQuickLook.Config(dispersion=dispersion)).run(frame)
+    return frame.metrics["spectrum_saturated_fraction"]
+
+
+@pytest.mark.slow("measures 30 spectra")
+@pytest.mark.parametrize("level_fraction", [0.99, 0.5])
+@pytest.mark.parametrize(
+    "options", [{}, {"bleeds": True}, {"dispersion": "x"}, {"fwhm_px": 6.0}, {"fwhm_px": 20.0}], ids=str
+)
+def test_saturation_below_the_nominal_level_is_found_in_the_pixels(level_fraction, options):
+    for peak_ratio in 1.4, 5.0, 20.0:
+        assert measure_unflagged(peak_ratio=peak_ratio, level_fraction=level_fraction, **options) > MAX_SATURATED_ROWS
+
+
+@pytest.mark.parametrize(
+    "options",
+    [{}, {"fwhm_px": 6.0}, {"fwhm_px": 20.0}, {"donut_px": 30.0}, {"fwhm_px": 6.0, "donut_px": 50.0}],
+    ids=str,
+)
+def test_a_bright_or_defocused_first_order_is_not_saturated(options):
+    assert measure_unflagged(peak_ratio=0.8, level_fraction=0.99, **options) < MAX_SATURATED_ROWS
