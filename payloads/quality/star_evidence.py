@@ -228,8 +228,13 @@ class StarEvidence:
         # A drift elongates all stars in one way, whereas a track is the longer the more charge it has.
         axis_ratios = _measure_axis_ratio(sources)
         is_round = axis_ratios[:n_bright] <= MAX_ROUND_AXIS_RATIO * median(axis_ratios)
-        has_skirt = np.array([light.skirt >= MIN_SKIRT for light in self._examine_detections(n_bright)])
-        return bool(np.mean(is_round & has_skirt & (sources.flux[:n_bright] > min_flux)) > 0.5)
+        lights = list(self._examine_detections(n_bright))
+        has_skirt = np.array([light.skirt >= MIN_SKIRT for light in lights])
+        is_star = is_round & has_skirt & (sources.flux[:n_bright] > min_flux)
+
+        if n_bright == 1:  # Any one hit can be round.
+            return bool(is_star[0]) and lights[0].charge_e > MAX_SINGLE_HIT_CHARGE_E
+        return bool(is_star.mean() > 0.5)
 
     def _examine_detections(self, n_brightest: int) -> Iterator[_Light]:
         sources = self.sources.select(np.arange(len(self.sources)) < n_brightest)
