@@ -166,6 +166,12 @@ class UnlikeCameraError(CorruptRawError):
     code = "raw_unlike_camera"
 
 
+class ChangedAmplifiersError(UnlikeCameraError):
+    """A raw has all pixels of its detector, but from another number of amplifiers than the camera's definition."""
+
+    code = "raw_changed_amplifiers"
+
+
 class WrongCameraError(RawError):
     """A raw is from another camera."""
 

@@ -15,6 +15,7 @@ from pathlib import Path
 import numpy as np
 
 from payloads.astrometry.matching import CoordinateArray
+from rapid.base.runtime.descendants import start_lasting_process
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.exposure import fits_cards
 
@@ -105,7 +106,7 @@ def _run(command: list[str], folder: Path, *, has_low_priority: bool) -> bool:
     """Run the solver, and return whether it has found a solution."""
     devnull = subprocess.DEVNULL
     # A new process group, so that the solver's child processes can be killed with it.
-    with subprocess.Popen(  # noqa: S603 - only numbers are passed
+    with start_lasting_process(
         command, cwd=folder, stdin=devnull, stdout=devnull, stderr=devnull, process_group=0
     ) as solver:
         if has_low_priority:

@@ -1,6 +1,6 @@
 """Store the images of a combination on disk, and combine them strip by strip.
 
-Twenty calibrated images of one CCD take 1.3 GB. They are written to an unnamed temporary file in ``TMPDIR``, which
+Twenty calibrated images of one CCD take 1.3 GB. They are written to an unnamed file in the scratch folder, which
 vanishes with the process, and read back in strips of rows. So only one image and one strip are in memory. The
 alternatives are worse: half precision in memory would lose 0.1 electron at a level of 200, and calibrating every raw
 once per clipping iteration would triple the decoding.
@@ -10,6 +10,7 @@ until `release_spare_file` is called.
 """
 
 import atexit
+import contextlib
 import os
 import tempfile
 from types import TracebackType
@@ -20,6 +21,7 @@ from numpy.typing import NDArray
 
 from payloads.combine.kernels import combine_clipped
 from payloads.isr.inputs import AmpLayout
+from rapid.base.runtime.scratch import find_scratch_folder
 
 STRIP_ROWS = 16
 """Number of rows combined at a time: 5 MB for twenty images of an LSSTCam CCD."""
@@ -55,7 +57,7 @@ class ImageStack:
         try:
             self._file = _spare_files.pop()
         except IndexError:
-            self._file = tempfile.TemporaryFile(prefix="rapid-combine-")  # noqa: SIM115 - closed by `close`
+            self._file = tempfile.TemporaryFile(prefix="rapid-combine-", dir=find_scratch_folder())  # noqa: SIM115 - closed by `close`
 
     @property
     def n_images(self) -> int:
@@ -75,14 +77,19 @@ class ImageStack:
         if keep_file and not _spare_files and os.fstat(self._file.fileno()).st_size <= MAX_SPARE_BYTES:
             _spare_files.append(self._file)
         else:
-            self._file.close()
+            with contextlib.suppress(OSError):  # It repeats a write that has failed.
+                self._file.close()
 
     def append(self, image: NDArray[np.float32]) -> None:
         """Add an image; it is copied."""
         if image.shape != self.shape:
             raise ValueError(f"image of shape {image.shape} in a stack of {self.shape}")
         self._file.seek(4 * image.size * self._n_written)
-        self._file.write(np.ascontiguousarray(image, dtype=np.float32).data)
+        try:
+            self._file.write(np.ascontiguousarray(image, dtype=np.float32).data)
+            self._file.flush()
+        except OSError as error:
+            raise OSError(error.errno, error.strerror, str(find_scratch_folder())) from error
         self._positions.append(self._n_written)
         self._n_written += 1
 

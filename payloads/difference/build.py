@@ -21,6 +21,7 @@ from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.mask import MASK_PLANES
 from payloads.quality.measure import measure_quality
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.base.runtime.scratch import find_scratch_folder
 from rapid.base.text.plurals import pluralize
 from rapid.errors import PayloadError
 
@@ -149,7 +150,7 @@ def _build_tile(
     geometry = make_tile_geometry(empty_report.tile, store.metadata.scale_arcsec)
     shape = (geometry.height, geometry.width)
     inputs: list[dict[str, Any]] = []
-    with tempfile.TemporaryDirectory(prefix="rapid-templates-") as folder:
+    with tempfile.TemporaryDirectory(prefix="rapid-templates-", dir=find_scratch_folder()) as folder:
         values, variances, quality = (
             np.memmap(Path(folder) / name, dtype=dtype, mode="w+", shape=(len(exposure_groups), *shape))
             for name, dtype in (("values", np.float32), ("variances", np.float32), ("quality", np.uint8))

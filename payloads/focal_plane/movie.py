@@ -16,6 +16,7 @@ from pydantic import Field
 
 from payloads.measured import MeasuredExposure
 from payloads.movie import encode
+from rapid.base.runtime.scratch import find_scratch_folder
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.documents import FrozenModel
 
@@ -94,7 +95,7 @@ class FrameStore:
     """
 
     def __init__(self) -> None:
-        self._file = tempfile.TemporaryFile(prefix="rapid-frames-")  # noqa: SIM115 - stays open for the lifetime of this object
+        self._file = tempfile.TemporaryFile(prefix="rapid-frames-", dir=find_scratch_folder())  # noqa: SIM115 - stays open for the lifetime of this object
         self._offsets_and_lengths: dict[str, tuple[int, int]] = {}
         weakref.finalize(self, self._file.close)
 

@@ -18,6 +18,7 @@ from typing import Any, BinaryIO
 import numpy as np
 from numpy.typing import NDArray
 
+from rapid.base.runtime.descendants import start_lasting_process
 from rapid.errors import CorruptRawError
 
 TIMEOUT_S = 60.0
@@ -90,7 +91,7 @@ class DecoderProcess:
         if self._owner_pid == os.getpid():
             self.close()
         self._owner_pid = os.getpid()
-        self._process = subprocess.Popen(
+        self._process = start_lasting_process(
             [sys.executable, "-P", "-m", "payloads.raw.apart"],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,

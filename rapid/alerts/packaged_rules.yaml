@@ -193,6 +193,14 @@
   message: "The last {value} files cannot be read ({detail})."
   action: Check the camera's readout and the disk of its raws.
 
+- name: stuck_jobs
+  description: >-
+    It fires when a job has lacked a raw, a store or disk space for 90 seconds, or when new raws have another number of amplifiers.
+  system: n_stuck_jobs
+  when: {min: 1}
+  message: "Processing is stuck (jobs: {value}). {detail}."
+  action: Remove that cause. Jobs that are waiting then go on by themselves.
+
 - name: full_disk
   description: It fires when a disk has only 2 % free.
   system: disk_free_percent

@@ -65,6 +65,7 @@ class SystemValue(StrEnum):
     N_TREND_ALARMS = "n_trend_alarms"
     EVICTION_POLICY = "eviction_policy"
     N_RECENT_DATA_LOSSES = "n_recent_data_losses"
+    N_STUCK_JOBS = "n_stuck_jobs"
     N_STUCK_NIGHTS = "n_stuck_nights"
     N_SENSORS_IN_ONE_SERIES = "n_mixed_sensors"
     N_RULES_WITHOUT_DATA = "n_rules_without_data"

@@ -12,6 +12,7 @@ import typer
 
 from payloads.verdict.grades import KEPT_GRADES, Judgement
 from rapid.base.runtime.process_start import with_startup
+from rapid.base.runtime.scratch import find_scratch_folder
 from rapid.cli.file_choice import (
     AsCsv,
     ByTargetOption,
@@ -106,7 +107,7 @@ def judge(
     register_site_camera()
     settings = make_settings(inherit_from_running_system=False, requirements=requirements)
     others: list[Path] = []
-    with tempfile.TemporaryDirectory(prefix="rapid-judge-") as temporary_folder:
+    with tempfile.TemporaryDirectory(prefix="rapid-judge-", dir=find_scratch_folder()) as temporary_folder:
         with show_status("Reading headers"):
             cameras, file_problems = sort_by_camera(
                 paths, Path(temporary_folder) / "cameras", camera=camera, others=others

@@ -241,6 +241,7 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
         results_url=settings.results,
         products_url=settings.products,
         calibs_path=Path(settings.calibs),
+        scratch_folder=settings.data.absolute(),
         raws=settings.raws,
         thresholds=check_thresholds(settings),
         astrometry_folder=settings.astrometry_folder.absolute(),

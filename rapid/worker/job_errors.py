@@ -4,6 +4,8 @@ import errno
 import traceback
 from typing import Any
 
+from rapid.base.runtime.line_process import MEMORY_ADVICE
+from rapid.base.runtime.scratch import describe_full_folder
 from rapid.errors import RapidError, Retry
 from rapid.worker.messages import serialise_error
 
@@ -33,7 +35,15 @@ def describe_error(error: BaseException) -> dict[str, Any]:
         retry = Retry.WAIT
     return {
         "code": "payload_crashed",
-        "message": f"{type(error).__name__}: {error}",
+        "message": _explain(error),
         "retry": retry.value,
         "traceback": text,
     }
+
+
+def _explain(error: BaseException) -> str:
+    if isinstance(error, OSError) and error.errno in {errno.ENOSPC, errno.EDQUOT}:
+        return describe_full_folder(error)
+    if isinstance(error, MemoryError):
+        return f"there is not enough memory; {MEMORY_ADVICE} (MemoryError: {error})"
+    return f"{type(error).__name__}: {error}"

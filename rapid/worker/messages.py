@@ -26,6 +26,9 @@ class ChildSettings(NoExtraFieldsModel):
     results_url: str
     products_url: str
     calibs_path: Path
+    scratch_folder: Path | None = Field(
+        default=None, description="Folder for large scratch files, unless TMPDIR is set."
+    )
     raws: str = Field(default="", description="Where to search for the inputs of a build that have been moved.")
     thresholds: Path | None = Field(
         default=None, description="File with an observatory's thresholds for verifying calibrations."

@@ -15,6 +15,7 @@ import threading
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager
 
+from rapid.base.runtime.descendants import adopt_descendants, kill_descendants, kill_group
 from rapid.base.runtime.low_priority_timeout import wait_allowing_for_load
 from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.base.runtime.process_start import SINGLE_THREAD_ENV, end_startup
@@ -42,6 +43,8 @@ DelayWatcher = Callable[[Callable[[object], None]], AbstractContextManager[None]
 """A function that takes a callback and returns a context manager. Within it, the callback is called whenever work is
 delayed by something that must not count towards the timeout, and with None when that has ended."""
 
+MEMORY_ADVICE = "run fewer workers, or give them more memory"
+
 MAX_LINE_BYTES = 1 << 26
 """Maximum length of a reply, 64 MiB, which is far more than any document needs. Pixels are passed in files."""
 
@@ -51,6 +54,12 @@ class ChildProcessFailedError(RapidError):
 
     code = "no_answer"
     retry = Retry.LATER
+
+
+def _explain_status(status: int) -> str:
+    if status == -signal.SIGKILL:
+        return f"the process was killed (status {status}), probably for lack of memory; {MEMORY_ADVICE}"
+    return f"the process ended with status {status}"
 
 
 def has_secrets(environment: Mapping[str, str]) -> bool:
@@ -114,6 +123,7 @@ class LineProcess:
         self._module = module
         self._default_env = default_env or {}
         self._process: asyncio.subprocess.Process | _ForkedChild | None = None
+        self._is_in_request = False
         self._replies: asyncio.StreamReader
         self._reply_pipe: asyncio.ReadTransport | None = None
         self._request_pipe: asyncio.WriteTransport | None = None
@@ -135,15 +145,17 @@ class LineProcess:
         try:
             process = self._process if self._process and self.pid else await self._start()
             assert self._request_pipe is not None  # noqa: S101 - a running process has one
+            self._is_in_request = True
             self._request_pipe.write(line.encode() + b"\n")
             reply = KEEP_ALIVE_LINE
             while reply == KEEP_ALIVE_LINE:
                 reply = await self._read_line(process.pid)
             if reply.endswith(b"\n"):
+                self._is_in_request = False
                 return reply
             async with asyncio.timeout(self.timeout_s):
                 status = await process.wait()
-            failure = ChildProcessFailedError(f"the process ended with status {status}", status=status)
+            failure = ChildProcessFailedError(_explain_status(status), status=status)
         except TimeoutError:
             failure = ChildProcessFailedError(f"it took longer than {self.timeout_s:g} s")
         except (OSError, ValueError) as error:  # the process cannot start, or a line exceeds the limit
@@ -164,7 +176,7 @@ class LineProcess:
             return await self._replies.readline()
 
     async def end(self) -> None:
-        """Kill the process if it runs, and wait for its end."""
+        """Kill the process and whatever it has started, and wait for its end."""
         self._kill()
         process, self._process = self._process, None
         if process is not None:
@@ -172,8 +184,12 @@ class LineProcess:
 
     def _kill(self) -> None:
         if self._process is not None and self._process.returncode is None:
+            kill_descendants(self._process.pid)
             with contextlib.suppress(ProcessLookupError):
                 self._process.kill()
+        if self._process is not None and self._is_in_request:  # Long after its end, its id may be another process's.
+            kill_group(self._process.pid)
+        self._is_in_request = False
         reply_pipe, self._reply_pipe = self._reply_pipe, None
         if reply_pipe is not None:
             reply_pipe.close()
@@ -252,13 +268,14 @@ def open_reply_pipe(delays: DelayWatcher | None = None) -> Iterator[Callable[[st
         poller = select.poll()
         poller.register(reply_pipe, select.POLLERR)
         poller.poll()
+        kill_descendants(os.getpid())
         os._exit(0)
 
     reply_pipe, write_lock = int(sys.argv[1]), threading.Lock()
     os.set_inheritable(reply_pipe, False)  # so that the parent sees EOF when this process dies
     os.dup2(2, 1)  # printed output goes to the log
-    # Ctrl-C reaches the whole process group. Ignore it here, because the parent ends this process.
-    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # The parent ends this process.
+    adopt_descendants()
     threading.Thread(target=end_with_parent, name="parent", daemon=True).start()
     with (
         contextlib.suppress(BrokenPipeError),

@@ -3,6 +3,7 @@
 from rapid.board.dispatch.models import Event, EventKind, JobQueueStatus, WorkerMode
 from rapid.board.dispatch.redis_operation import Command, RedisOperation, decode_pairs
 from rapid.board.dispatch.replies import decode_events
+from rapid.errors import Retry
 
 MAX_RETRY_AGE_MS = 120_000
 """Maximum age of a requeued job's event that is reported [ms]. It is several times the maximum retry backoff."""
@@ -51,8 +52,10 @@ def explain_waiting_jobs(prefix: str, status: JobQueueStatus) -> RedisOperation[
             reasons.append(f"jobs of pool {queue.pool} are reserved for the workers of their detectors")
         else:
             reasons.append(f"all workers of pool {queue.pool} are busy; newer exposures go first")
-    if status.delayed:
+    if status.delayed or status.running:
         events = yield from _read_recent_events(prefix, {EventKind.JOB_RETURNED}, status.now_ms - MAX_RETRY_AGE_MS)
+        if not status.delayed:  # A job that fails again and again may be in the middle of an attempt.
+            events = [event for event in events if event.data.get("retry") == Retry.WAIT and _is_running(event, status)]
         errors = dict.fromkeys(event.data.get("message") for event in events)
         reasons += [f"a job will be retried after this error: {error}" for error in errors if error][:MAX_ERRORS_SHOWN]
     return list(dict.fromkeys(reasons))
@@ -81,3 +84,8 @@ def _read_recent_events(prefix: str, kinds: set[EventKind], since_ms: int) -> Re
     entries = yield Command(("XREVRANGE", f"{prefix}events", "+", "-", "COUNT", N_EVENTS_SEARCHED))
     events = (event for event_id, keys_and_values in entries for event in decode_events(event_id, keys_and_values))
     return [event for event in events if event.kind in kinds and event.at_ms >= since_ms]
+
+
+def _is_running(event: Event, status: JobQueueStatus) -> bool:
+    job_id = f"{event.batch_id}.{event.detector:03d}"
+    return any(job_id in worker.jobs for worker in status.workers)

@@ -26,7 +26,7 @@ from rapid.board.requests.models import PROMPT, SERIES_CONFIG_KEY, RequestSpec
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.telemetry import SeriesName
-from rapid.errors import RefusedError, StoreError
+from rapid.errors import ChangedAmplifiersError, RefusedError, StoreError
 from rapid.head.alerts.arrivals import (
     ArrivalTracker,
     MissingExposureFinder,
@@ -36,6 +36,7 @@ from rapid.head.alerts.arrivals import (
 )
 from rapid.head.alerts.external_values import ExternalValueReader
 from rapid.head.alerts.settings import AlertSettings
+from rapid.head.alerts.stuck_jobs import StuckJobs
 from rapid.head.alerts.stuck_nights import StuckNights
 from rapid.head.alerts.system_values import (
     MAX_ALARM_AGE,
@@ -85,6 +86,7 @@ class AlertService(LeaderService):
         )
         self._arrivals = ArrivalTracker()
         self._stuck_nights = StuckNights()
+        self._stuck_jobs = StuckJobs()
         self._n_unreadable = 0
         self._worker_start_deadline_s = time.monotonic() + settings.worker_start_timeout_s
         self._stored_conditions: list[AlertCondition] | None = None
@@ -187,6 +189,7 @@ class AlertService(LeaderService):
         """Count arrivals and failures; return the batches whose summaries have changed."""
         changed: dict[BatchKey, None] = {}
         for event in events:
+            self._stuck_jobs.add_event(event, datetime.now(UTC))
             if event.kind is EventKind.RAW_QUARANTINED:
                 code, reason, uri = (event.data.get(name) for name in ("code", "reason", "uri"))
                 if await self._count_unreadable(code, reason, uri):
@@ -207,6 +210,7 @@ class AlertService(LeaderService):
                 arriving_exposure = self._recent_exposures.find(key.exposure_id)
                 if arriving_exposure and arriving_exposure.stamp and not arriving_exposure.stamp.is_archival:
                     self._arrivals.add_exposure(datetime.now(UTC))
+                    self._stuck_jobs.add_accepted_raw()
             elif event.kind in {EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED}:
                 changed[key] = None
         return list(changed)
@@ -220,7 +224,10 @@ class AlertService(LeaderService):
             return False
         if uri and len(self._camera.detectors) == 1:
             reason = f"{one_line(extract_file_name(str(uri)))}: {reason}"
-        self._set_unreadable(self._n_unreadable + 1, reason)
+        if code == ChangedAmplifiersError.code:
+            self._stuck_jobs.add_refused_raw(str(reason))
+        else:
+            self._set_unreadable(self._n_unreadable + 1, reason)
         return True
 
     def _set_unreadable(self, n_unreadable: int, reason: object) -> None:
@@ -269,6 +276,7 @@ class AlertService(LeaderService):
                     can_query_config = True
             data_loss = measure_data_loss(await self._job_queue.execute(read_data_loss), now)
             self._monitor.engine.set_system_value(SystemValue.N_RECENT_DATA_LOSSES, {"": data_loss})
+            self._monitor.engine.set_system_value(SystemValue.N_STUCK_JOBS, {"": self._stuck_jobs.measure(now)})
             if time.monotonic() >= grace_end_s:
                 await self._read_night_state()  # in case its event was lost
                 visits = await self._job_queue.execute(get_announced, N_ANNOUNCED_VISITS)

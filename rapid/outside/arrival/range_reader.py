@@ -19,7 +19,6 @@ from rapid.definitions.exposure.compressed_files import MAX_DECOMPRESSED_BYTES, 
 from rapid.definitions.exposure.detector_files import stand_in_uri
 from rapid.definitions.exposure.fits_header import BLOCK_BYTES, find_first_extension, find_last_extension
 from rapid.definitions.exposure.formats import FITS, choose_format
-from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_expected_sensors
 from rapid.definitions.exposure.processed_files import count_processing_indications
 from rapid.errors import (
@@ -33,6 +32,7 @@ from rapid.errors import (
 )
 from rapid.outside.arrival.fingerprint import Fingerprint, has_unwritten_pixels, sample_pixels
 from rapid.outside.arrival.models import RawHeader
+from rapid.outside.arrival.segment_count import check_segments, count_segments
 from rapid.outside.arrival.undated_files import find_night_in_path
 from rapid.stores.products.s3 import S3_ERRORS
 
@@ -176,7 +176,7 @@ def read_header_from_ends(data: RangedBytes, *, uri: str, camera: Camera | None)
             end = first.data_offset + first.data_length
             with contextlib.suppress(Exception):  # the full reading reports any fault
                 raw = _read_header(data.cut(end), uri, camera, with_fingerprint=False, checks_segments=False)
-                if len(data) >= MIN_SIZE_FRACTION * first.data_length * _count_segments(raw.info, camera):
+                if len(data) >= MIN_SIZE_FRACTION * first.data_length * count_segments(raw.info, camera):
                     return raw
     return read_raw_header(data, uri=uri, camera=camera)
 
@@ -201,7 +201,8 @@ def _read_header(
         raise ProcessedCopyError("it is an output of Rapid Analysis")
     raw_camera = camera or load_camera(metadata.info.camera)
     if checks_segments and metadata.n_segments is not None and not metadata.parts:
-        _check_segments(metadata.info, metadata.n_segments, camera)
+        sizes = [math.prod(image.axis_lengths[:2]) for image in metadata.images]
+        check_segments(metadata.info, metadata.n_segments, sizes, raw_camera)
     header = _truncate_header(metadata.header)
     detector_raws = tuple(
         RawHeader(uri=detector_uri, info=info, header=header) for detector_uri, info in metadata.parts.items()
@@ -252,23 +253,6 @@ def _check_size(size_bytes: int, max_bytes: int) -> None:
         raise CorruptRawError(
             f"{size_bytes / 1e9:.1f} GB: no raw is larger than {max_bytes / 1e9:.1f} GB", size_bytes=size_bytes
         )
-
-
-def _count_segments(info: ExposureInfo, camera: Camera | None) -> int:
-    """Return the number of images that a raw must have; 0 if that is unknown."""
-    detector = (camera or load_camera(info.camera)).by_id.get(info.detector)
-    return 0 if info.is_guider or detector is None else len({amp.hdu for amp in detector.amps})
-
-
-def _check_segments(info: ExposureInfo, n_segments: int, camera: Camera | None) -> None:
-    """Raise `TruncatedRawError` for a raw that ends between two HDUs: valid FITS, but with amps missing."""
-    if n_segments >= (n_expected := _count_segments(info, camera)):
-        return
-    raise TruncatedRawError(
-        f"the file ends after {n_segments} of the {n_expected} segments of {info.detector_name}",
-        wanted_segments=n_expected,
-        got_segments=n_segments,
-    )
 
 
 def read_sidecar(data: RangedBytes) -> frozenset[str]:

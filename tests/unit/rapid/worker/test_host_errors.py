@@ -4,6 +4,7 @@ import errno
 
 import pytest
 
+from rapid.base.runtime.scratch import prefer_scratch_folder
 from rapid.errors import BadRecordError, PayloadError, PayloadRetryError, StoreError
 from rapid.worker.job_errors import describe_error
 
@@ -25,3 +26,13 @@ from rapid.worker.job_errors import describe_error
 )
 def test_a_fault_of_the_host_costs_a_job_no_attempt(error, retry):
     assert describe_error(error)["retry"] == retry
+
+
+def test_a_full_scratch_folder_is_named_with_its_remedy(tmp_path, monkeypatch):
+    monkeypatch.delenv("TMPDIR", raising=False)
+    monkeypatch.setattr("rapid.base.runtime.scratch._candidates", [])
+    prefer_scratch_folder(tmp_path)
+    for filename in tmp_path, None:
+        message = describe_error(OSError(errno.ENOSPC, "No space left on device", filename))["message"]
+        assert "set TMPDIR" in message
+        assert (f"device in {tmp_path};" if filename else "probably in") in message

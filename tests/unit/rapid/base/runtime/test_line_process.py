@@ -1,6 +1,7 @@
 """A child process with a line-based protocol never delivers a reply to the wrong request."""
 
 import asyncio
+import contextlib
 import os
 import subprocess
 import sys
@@ -8,15 +9,17 @@ import threading
 from collections.abc import AsyncIterator
 from pathlib import Path
 
+import psutil
 import pytest
 
 from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
-from tests.support.waiting import TIMEOUT_S
+from tests.support.waiting import TIMEOUT_S, wait_until
 
 pytestmark = pytest.mark.usefixtures("cold_start")
 
 PROGRAM = """
-import contextlib, os, threading
+import contextlib, os, subprocess, threading
+from rapid.base.runtime.descendants import end_new_descendants, start_lasting_process
 from rapid.base.runtime import line_process
 
 @contextlib.contextmanager
@@ -27,6 +30,16 @@ def delays(tell):
 
 def answer(line):
     word = line.strip()
+    if word in ("orphan", "daemon"):
+        command = "sleep 600 >&- 2>&- & echo $!"
+        return subprocess.check_output(command, shell=True, text=True, start_new_session=word == "daemon").strip()
+    if word == "job":
+        global lasting
+        with end_new_descendants():
+            lasting = start_lasting_process(["sleep", "600"])
+            return f"{answer('orphan')} {answer('daemon')} {lasting.pid}"
+    if word == "killed":
+        os.kill(os.getpid(), 9)
     if word == "die":
         os._exit(3)
     if word == "hang":
@@ -169,3 +182,34 @@ async def test_only_the_timeout_of_a_process_of_low_priority_allows_for_load(
     await process.end()
 
     assert queried_pids == ([int(pid)] if has_low_priority else [])
+
+
+def is_running(pid: str) -> bool:
+    with contextlib.suppress(psutil.NoSuchProcess):
+        return psutil.Process(int(pid)).status() != psutil.STATUS_ZOMBIE
+    return False
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux lets a process adopt orphans")
+@pytest.mark.parametrize(("kind", "end"), [("orphan", "hang"), ("daemon", "hang"), ("orphan", "die")])
+async def test_the_programs_of_a_child_end_with_it(program, kind, end):
+    (pid,) = await send_request(program, kind)
+    assert is_running(pid)
+    program.timeout_s = 0.2
+    with pytest.raises(ChildProcessFailedError):
+        await program.request(end)
+    wait_until(lambda: not is_running(pid))
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux lets a process adopt orphans")
+async def test_the_programs_of_a_job_end_with_it_unless_they_serve_later_jobs(program):
+    *of_job, lasting = await send_request(program, "job")
+    wait_until(lambda: not any(map(is_running, of_job)))
+    assert is_running(lasting)
+    await program.end()
+    wait_until(lambda: not is_running(lasting))
+
+
+async def test_a_killed_child_is_said_to_lack_memory(program):
+    with pytest.raises(ChildProcessFailedError, match="lack of memory; run fewer workers"):
+        await program.request("killed")

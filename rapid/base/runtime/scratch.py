@@ -1,0 +1,41 @@
+"""Choose the folder for large scratch files. The usual temporary folder is often a small file system in memory."""
+
+import contextlib
+import os
+import shutil
+import tempfile
+from pathlib import Path
+
+_candidates = [Path("/var/tmp")]  # noqa: S108 - by convention it is on a disk, and `tempfile` makes the files
+
+
+def prefer_scratch_folder(folder: Path) -> None:
+    """Have this process use a folder, usually the data folder, unless ``TMPDIR`` names another."""
+    _candidates.insert(0, folder)
+
+
+def find_scratch_folder() -> Path:
+    """Return the folder for large files that live no longer than this process."""
+    if not os.environ.get("TMPDIR"):
+        for folder in _candidates:
+            if folder.is_dir() and os.access(folder, os.W_OK):
+                return folder
+    return Path(tempfile.gettempdir())
+
+
+def describe_full_folder(error: OSError) -> str:
+    """Return which folder has no space, and what to do. A failed write names no file, so the folder may be a guess."""
+    temporary_folders = [find_scratch_folder(), Path(tempfile.gettempdir())]
+    advice = "free some space, or set TMPDIR to a folder on a larger disk"
+    if not isinstance(error.filename, str | Path):
+        return f"{error.strerror}, probably in {min(temporary_folders, key=_count_free_bytes)}; {advice}"
+
+    path = Path(error.filename)
+    folder = path if path.is_dir() else path.parent
+    return f"{error.strerror} in {folder}; {advice if folder in temporary_folders else 'free some space'}"
+
+
+def _count_free_bytes(folder: Path) -> int:
+    with contextlib.suppress(OSError):
+        return shutil.disk_usage(folder).free
+    return 0
