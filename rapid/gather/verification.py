@@ -5,6 +5,7 @@ from pathlib import Path
 from payloads.verification.exposure_report import report_exposure
 from payloads.verification.thresholds import load_thresholds
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.gather.additions import add_product
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorState, ExposureSummary
@@ -48,6 +49,8 @@ class VerificationStep:
             and detector in camera.by_id
             and camera.by_id[detector].name not in detectors_with_result
         }
+        for detector in detectors_not_read_out(camera, summary.control, summary.detectors):
+            unverified_reasons[camera.by_id[detector].name] = "it was not read out"
         report = report_exposure(
             verified,
             camera=camera,

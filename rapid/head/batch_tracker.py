@@ -23,6 +23,9 @@ from rapid.stores.results.store import ResultsStore
 REQUEUED_GATHER_TIMEOUT_MS = 60_000
 """Time from the first result of a requeued batch until a summary is made even if detectors are missing [ms]."""
 
+EXPIRED_REASON = "left the backlog unprocessed: too old"
+"""The reason by which the job queue knows that a deferred detector has no job."""
+
 
 @dataclass(frozen=True)
 class StoredBatch:
@@ -148,6 +151,8 @@ class BatchTracker:
         for detector, status in statuses.items():
             if detector not in stored_batch.results and status.state not in UNSETTLED:
                 reasons_by_state.setdefault(status.state, {})[detector] = status.reason or ""
+        if deferred := reasons_by_state.get(DetectorState.SUPERSEDED):  # Their jobs are gone with the batch.
+            reasons_by_state[DetectorState.SUPERSEDED] = dict.fromkeys(deferred, EXPIRED_REASON)
         exclusions = await self.excluded_at(stored_batch.begin)
         inputs = {exposure_id for detector in raws for exposure_id in stored_batch.results[detector].provenance.inputs}
         time_limit_ms = int(pipeline.time_limit_s * 1000)

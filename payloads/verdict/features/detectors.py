@@ -12,7 +12,7 @@ from payloads.verdict.features.amplifiers import find_amp_faults
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike, finite_median, read_column
 from payloads.verdict.features.models import Electronics
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.skipped_detectors import selects_all_detectors
+from rapid.definitions.exposure.skipped_detectors import expects_all_detectors
 
 NOT_EXPECTED_STATES = frozenset({"excluded", "superseded"})
 ABSENT_STATES = frozenset({None, "waiting"})
@@ -34,7 +34,7 @@ def _read_expected_states(
         detector_id: "queued" if detector_id in late_detectors - camera.known_dead_ids else status.state
         for detector_id, status in summary.detectors.items()
     }
-    selected = camera.science_ids if selects_all_detectors(summary.control) else camera.science_ids & states.keys()
+    selected = camera.science_ids if expects_all_detectors(summary.control) else camera.science_ids & states.keys()
     return {
         detector_id: states.get(detector_id)
         for detector_id in selected

@@ -11,9 +11,12 @@ from typing import Any
 from rapid.definitions.camera.models import Camera
 
 
-def selects_all_detectors(control: Mapping[str, Any]) -> bool:
-    """Whether neither the detector selection nor load shedding left out whole detectors. Rows may still be left out."""
-    return control.get("pattern") == "all" and (not control.get("shed_level") or control.get("shed_to") == "all")
+def expects_all_detectors(control: Mapping[str, Any]) -> bool:
+    """Whether a batch lists every detector that was read out, as all do except the requests for certain detectors.
+
+    A pattern and load shedding only leave detectors for the backlog.
+    """
+    return "pattern" in control
 
 
 def describe_measured_rows(fraction: object, control: Mapping[str, Any]) -> str:
@@ -35,18 +38,18 @@ def detectors_not_read_out(camera: Camera, control: Mapping[str, Any], recorded_
     Parameters
     ----------
     control
-        Control settings of the exposure. A missing detector counts as not read out only if all detectors were selected.
+        Control settings of the exposure. A missing detector counts as not read out unless a request has left it out.
     recorded_ids
         Detectors for which the exposure has a record, whether they were processed or not.
 
     Examples
     --------
     >>> from rapid.definitions.camera.store import load_camera
-    >>> only_rows_shed = {"pattern": "all", "shed_level": 1, "shed_to": "all"}
-    >>> detectors_not_read_out(load_camera("LSSTComCam"), only_rows_shed, range(7))
+    >>> control = {"pattern": "minimal"}
+    >>> detectors_not_read_out(load_camera("LSSTComCam"), control, range(7))
     [7, 8]
     """
     accounted_for = set(recorded_ids)
-    if not selects_all_detectors(control) or not accounted_for & camera.science_ids:
+    if not expects_all_detectors(control) or not accounted_for & camera.science_ids:
         return []
     return sorted(camera.science_ids - camera.known_dead_ids - accounted_for)

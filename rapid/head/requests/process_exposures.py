@@ -1,5 +1,6 @@
 """Process the exposures of a request: reuse the night's regular batches if they match it, or else enqueue new ones."""
 
+from collections.abc import Set as AbstractSet
 from typing import Any
 
 import structlog
@@ -148,6 +149,7 @@ class ExposureProcessor:
             for detector, status in statuses.items()
         ):
             return None
+        lacking = requested_detectors - statuses.keys() if requested_detectors & statuses.keys() else set()
         requested_detectors = frozenset(statuses) if self._detectors is None else requested_detectors
         return RequestBatch(
             key=key,
@@ -155,7 +157,14 @@ class ExposureProcessor:
             is_dedicated=False,
             requested_detectors=requested_detectors,
             done_detectors=set(finished & requested_detectors),
+            detectors_without_raw=self._list_without_raw(lacking),
         )
+
+    def _list_without_raw(self, lacking: AbstractSet[int]) -> dict[int, str]:
+        """Return the reasons for detectors that have no raw. One that is known to be dead counts only if it was named."""
+        if self._detectors is None:
+            lacking = lacking - self._context.camera.known_dead_ids
+        return dict.fromkeys(lacking, "it has no raw")
 
     async def enqueue_dedicated(
         self,
@@ -176,14 +185,15 @@ class ExposureProcessor:
             )
         elif not exposure.is_arriving:
             expected &= set(raws)
+        exclusions = await self._context.batches.excluded_at(StoredMetadata(exposure.info).begin)
+        if expected:  # An excluded CCD is often not read out either, and must not count as missing.
+            expected = expected.union(exclusions.among(requested_detectors))
         batch = RequestBatch(
             key=BatchKey(run=self._record.run, exposure_id=exposure.exposure_id, pipeline=pipeline.name),
             stage=BatchStage.PROCESS,
             is_dedicated=True,
             requested_detectors=expected,
-            detectors_without_raw=dict.fromkeys(requested_detectors - expected, "it has no raw")
-            if self._detectors is not None
-            else {},
+            detectors_without_raw=self._list_without_raw(requested_detectors - expected),
             raws_deadline_ms=now_ms + RAWS_TIMEOUT_MS,
         )
         if not expected:
@@ -193,7 +203,6 @@ class ExposureProcessor:
         if stored_summary is not None and batch.is_final_in(stored_summary) and not even_if_ended:
             batch.update(stored_summary)
             return batch
-        exclusions = await self._context.batches.excluded_at(StoredMetadata(exposure.info).begin)
         batch.spec = BatchSpec(
             key=batch.key,
             camera=camera.name,
@@ -207,6 +216,7 @@ class ExposureProcessor:
             control={
                 "request": self._record.request_id,
                 "guaranteed": self.spec.guaranteed,
+                **({"pattern": "all"} if self._detectors is None else {}),
                 **({"requirements": dict(self.spec.requirements)} if self.spec.requirements else {}),
             },
             time_limit_ms=int(pipeline.time_limit_s * 1000),

@@ -36,6 +36,7 @@ local INITIAL_BACKOFF_MS = 1000 -- initial backoff while a raw or a store is una
 local MAX_BACKOFF_MS = 30000
 local FROZEN_POLL_MS = 1000 -- polling interval while the clock is stopped
 local MIN_LEASE_MS = 1500 -- minimum lease in real time on a fast clock, because a process may have to wait for a CPU
+local EXPIRED_REASON = 'left the backlog unprocessed: too old'
 local BUILD_POOL = 'build' -- the pool of jobs that combine exposures into calibs
 local SCORES_PER_NIGHT = 200000 -- two scores for each of a night's 100,000 exposure numbers
 local MAX_MISSED_LEASES = 3 -- a worker without a heartbeat for this many lease periods is removed
@@ -218,14 +219,30 @@ local function is_complete(c, batch, final)
   return final == '1' and redis.call('SCARD', c.P .. 'unsettled:' .. batch) == 0
 end
 
+-- Whether a detector's entry among the reasons says that its job is left for the backlog, and has not expired there.
+local function is_deferred(reason)
+  return reason and string.sub(reason, 1, 10) == 'superseded' and reason ~= 'superseded|' .. EXPIRED_REASON
+end
+
 -- Whether detectors that were deferred to the backlog may still give results, each of which would trigger a new summary.
 local function has_deferred_detectors(c, batch)
   for _, reason in ipairs(redis.call('HVALS', c.P .. 'reasons:' .. batch)) do
-    if string.sub(reason, 1, 10) == 'superseded' then
+    if is_deferred(reason) then
       return true
     end
   end
   return false
+end
+
+-- The deferred detectors whose raws have not arrived. The first summary does not wait for them, but a later one misses them.
+local function list_deferred_without_raws(c, batch)
+  local waiting, found = redis.call('SMEMBERS', c.P .. 'waiting:' .. batch), {}
+  for i, reason in pairs(query_many('HMGET', c.P .. 'reasons:' .. batch, waiting)) do
+    if is_deferred(reason) then
+      found[#found + 1] = waiting[i]
+    end
+  end
+  return found
 end
 
 -- Whether a detector has ended, with or without a result, since the summary with these counts. The finished set only grows,
@@ -252,6 +269,7 @@ local function needs_regather(c, batch, fields, complete)
   local has_awaited_raws = fields.awaits_raws == '1' -- its verdict is provisional, even if they never come
   return has_become_complete or has_awaited_raws
     or has_new_outcomes(c, batch, tonumber(fields.gathered_n), tonumber(fields.gathered_reasons or ''))
+    or #list_deferred_without_raws(c, batch) > 0
 end
 
 -- The time of a later summary. While more results may come, it waits for them, so that they share one summary.
@@ -302,9 +320,17 @@ local function reschedule_after_result(c, batch)
   end
 end
 
+-- Ask for a new summary after a change that has_new_outcomes() cannot count, even if a gather is running.
+local function request_regather(c, batch)
+  redis.call('HSET', c.P .. 'batch:' .. batch, 'gathered_reasons', -1, 'gather_reasons', -1)
+end
+
 -- End a detector without a result.
 local function settle(c, batch, detector, state, reason)
-  redis.call('HSET', c.P .. 'reasons:' .. batch, detector, state .. '|' .. (reason or ''))
+  local had_reason = redis.call('HSET', c.P .. 'reasons:' .. batch, detector, state .. '|' .. (reason or '')) == 0
+  if had_reason and state ~= 'superseded' then -- a deferred detector is lost
+    request_regather(c, batch)
+  end
   redis.call('SREM', c.P .. 'waiting:' .. batch, detector)
   redis.call('SREM', c.P .. 'unsettled:' .. batch, detector)
 end

@@ -209,7 +209,7 @@ redis.register_function('rapid_v1_arrive', function(keys, args)
 end)
 
 -- settle: ARGV batch, state (quarantined, excluded, superseded), reasons (JSON). Detectors that run or are settled
--- stay as they are. Returns how many were settled; -1 for an unknown batch.
+-- stay as they are, except that a deferred one can be quarantined. Returns how many were settled; -1 for an unknown batch.
 register_freeing('rapid_v1_settle', function(keys, args)
   local c, batch, settled = context(keys), args[1], 0
   local P = c.P
@@ -220,7 +220,9 @@ register_freeing('rapid_v1_settle', function(keys, args)
   for detector, reason in pairs(cjson.decode(args[3])) do
     local job = make_job_id(batch, detector)
     local _, _, _, _, state = read_detector_lease(c, batch, detector)
-    if state ~= 'held' and redis.call('SISMEMBER', P .. 'unsettled:' .. batch, detector) == 1 then
+    local is_open = redis.call('SISMEMBER', P .. 'unsettled:' .. batch, detector) == 1
+      or (args[2] == 'quarantined' and is_deferred(redis.call('HGET', P .. 'reasons:' .. batch, detector)))
+    if state ~= 'held' and is_open then
       if args[2] == 'superseded' then
         if unqueue(c, job, f[1], detector) == 1 then
           distribute_jobs(c, batch, {detector}, f[1], f[2] * 2, 0)
@@ -260,7 +262,9 @@ register_freeing('rapid_v1_expect', function(keys, args)
       redis.call('SREM', P .. 'waiting:' .. batch, detector)
       redis.call('SREM', P .. 'expected:' .. batch, detector)
       redis.call('SREM', P .. 'unsettled:' .. batch, detector)
-      redis.call('HDEL', P .. 'reasons:' .. batch, detector)
+      if redis.call('HDEL', P .. 'reasons:' .. batch, detector) == 1 then
+        request_regather(c, batch)
+      end
     end
   end
   redis.call('HSET', P .. 'batch:' .. batch, 'final', 1)
@@ -268,6 +272,17 @@ register_freeing('rapid_v1_expect', function(keys, args)
   schedule_gather(c, batch)
   return redis.call('SCARD', P .. 'expected:' .. batch)
 end)
+
+-- End a job that is too old. If the summary has waited for it, and an input was unavailable, its detector is lost.
+local function expire_job(c, batch, detector)
+  local was_away = redis.call('HEXISTS', c.P .. 'attempts:' .. batch, 'away:' .. detector) == 1
+  if was_away and redis.call('SISMEMBER', c.P .. 'unsettled:' .. batch, detector) == 1 then
+    local failure = {code = 'unavailable', message = 'its raw or a store was unavailable until the job expired'}
+    requeue_or_fail(c, batch, detector, 'last', cjson.encode(failure))
+  else
+    settle(c, batch, detector, 'superseded', EXPIRED_REASON)
+  end
+end
 
 -- Remove unprocessed jobs from the backlog because they are too old. Returns their number.
 local function expire_backlog(c, batch)
@@ -280,7 +295,7 @@ local function expire_backlog(c, batch)
     local job = make_job_id(batch, detector)
     local queued = unqueue(c, job, pool, detector) + redis.call('ZREM', P .. 'timers', 'R' .. job)
     if queued > 0 then
-      settle(c, batch, detector, 'superseded', 'left the backlog unprocessed: too old')
+      expire_job(c, batch, detector)
       expired = expired + 1
     end
   end

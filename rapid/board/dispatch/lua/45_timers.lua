@@ -200,6 +200,11 @@ register_freeing('rapid_v1_claim_gather', function(keys, args)
   local token = next_tokens(c, 1)[1]
   set_timer(c, 'G' .. best, c.now + lease_time(c, args[2]))
   local key = P .. 'batch:' .. best
+  if redis.call('HGET', key, 'version') ~= '0' then
+    local overdue = list_deferred_without_raws(c, best)
+    call_many('HDEL', P .. 'reasons:' .. best, overdue)
+    call_many('SADD', P .. 'unsettled:' .. best, overdue)
+  end
   redis.call('HSET', key, 'gathering', 1, 'gather_token', token, 'gather_n', redis.call('SCARD', P .. 'finished:' .. best),
     'gather_open', math.min(redis.call('SCARD', P .. 'unsettled:' .. best), 1),
     'gather_reasons', redis.call('HLEN', P .. 'reasons:' .. best))
