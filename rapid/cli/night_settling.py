@@ -76,13 +76,17 @@ def apply_hindsight(
 
 
 def warn_of_unprocessed(stores: Stores, nights: int | range) -> None:
-    """Print what some nights are still waiting for."""
-    from rapid.head.unprocessed import describe_unprocessed
+    """Print what some nights are still waiting for, and what could not be done again."""
+    from rapid.head.unprocessed import describe_not_redone, describe_unprocessed
 
     days = [nights] if isinstance(nights, int) else nights
     advice = "; run `rapid up` to finish" if stores.is_stopped else ""
     for day_obs, _ in stores.results.nights(stores.camera.name):
-        if day_obs in days and (phrases := describe_unprocessed(stores.results, stores.camera, day_obs)):
+        if day_obs not in days:
+            continue
+        if sentence := describe_not_redone(stores.results, stores.camera.name, [day_obs]):
+            print_note(sentence)
+        if phrases := describe_unprocessed(stores.results, stores.camera, day_obs):
             print_note(f"the grades of {day_obs} may still change: {', '.join(phrases)}{advice}")
     if stores.is_stopped and (path := _find_unprocessed_raw(stores, days)):
         print_note(f"some raws are not processed yet, such as {path}{advice}")

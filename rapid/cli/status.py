@@ -123,6 +123,8 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None,
     lines += [f"  excluded {' '.join(detector_names)}: {reason}" for reason, detector_names in names_by_reason.items()]
     for detector, amps in newest_exposure["excluded_amps"].items():
         lines += [f"  excluded {detector}/{amp}: {reason}" for amp, reason in amps.items()]
+    if recent.not_redone:
+        lines.append(recent.not_redone)
     return [*lines, f"Last hour, {recent.last_hour}"] if recent.last_hour else lines
 
 
@@ -185,6 +187,7 @@ def _find_causes_of_delay(job_queue: Any) -> list[str]:
     lines += [f"jobs wait: {reason}" for reason in job_queue.execute(explain_waiting_jobs, status)]
     if status.dead_letters:
         lines.append(f"failed jobs: {status.dead_letters}; `rapid jobs failed` lists them")
+        lines += [f"the last one failed with: {letter.error.get('message')}" for letter in job_queue.dead_letters(1)]
     events = job_queue.execute(list_newly_quarantined, status)
     quarantined = [event for event in events if event.data.get("code") != WrongCameraError.code]
     if foreign := [event for event in events if event.data.get("code") == WrongCameraError.code]:

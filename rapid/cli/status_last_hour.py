@@ -25,6 +25,7 @@ class RecentResults:
     observer_grade: str | None = None
     fwhm: str | None = None
     last_hour: str | None = None
+    not_redone: str | None = None
 
 
 def read_recent_results(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResults:
@@ -47,12 +48,16 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResu
     from rapid.cli.status_advice import word_verdict
     from rapid.definitions.camera.store import load_camera
     from rapid.definitions.exposure.ids import exposure_id_to_day_obs
+    from rapid.head.calibs.late_calibs import MAX_EARLIER_NIGHTS
+    from rapid.head.unprocessed import describe_not_redone
     from rapid.stores.nightlog.night import Night, grade_night
     from rapid.stores.results.store import open_results
 
     has_pixel_scale, day_obs = load_camera(camera).has_pixel_scale, exposure_id_to_day_obs(exposure_id)
     with contextlib.closing(open_results(settings.results)) as results:
         summaries = results.summaries(camera, day_obs=day_obs, limit=MAX_SUMMARIES)
+        days = [night for night, _ in results.nights(camera)[: MAX_EARLIER_NIGHTS + 1]]
+        not_redone = describe_not_redone(results, camera, days)
         end = max(filter(None, map(begin_utc, Night.of(summaries).in_focus)), default=None)
         if end:
             recent = [
@@ -73,4 +78,5 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResu
         observer_grade=night.override_reasons.get(exposure_id),
         fwhm=format_fwhm(fwhm, has_pixel_scale=has_pixel_scale) if fwhm else None,
         last_hour=last_hour.text if last_hour else None,
+        not_redone=not_redone,
     )

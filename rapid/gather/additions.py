@@ -1,7 +1,9 @@
 """Store what is added to a summary: its files, and changes after its publication."""
 
+import contextlib
 from typing import Any
 
+from rapid.errors import NotFoundError
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.products.summary_document import put_summary
@@ -25,6 +27,17 @@ def add_product(summary: ExposureSummary, products: ProductsStore, kind: str, ex
     key = summary_key(summary, kind=kind, extension=extension)
     products.put(key, data, content_type=CONTENT_TYPES[extension])
     summary.products[kind] = key
+
+
+def copy_products(source: ExposureSummary, summary: ExposureSummary, products: ProductsStore) -> None:
+    """Give a summary the files of another version, as far as the cleanup has left them."""
+    for kind, key in source.products.items():
+        extension = key.rpartition(".")[2]
+        if extension not in CONTENT_TYPES or key != summary_key(source, kind=kind, extension=extension):
+            summary.products[kind] = key  # It belongs to a plugin, or to no single version.
+            continue
+        with contextlib.suppress(NotFoundError):
+            add_product(summary, products, kind, extension, products.get(key))
 
 
 def add_to_published(

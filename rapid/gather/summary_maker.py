@@ -20,8 +20,10 @@ from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import RapidError, Retry
+from rapid.gather.additions import copy_products
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import summarise
+from rapid.gather.kept_results import find_unchanged, keep_results
 from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_draw
 from rapid.gather.verdict import add_verdict
 from rapid.stores.products.naming import summary_key
@@ -80,7 +82,33 @@ class SummaryMaker:
         """Make and store one version of a summary. If its mosaics are pending, call `draw_pending_mosaics` later."""
         start_s = time.perf_counter()
         summary = summarise(gather_job, run=gather_job.batch.run)
-        detector_results = self.recent_results.results_of(summary)
+        stored_results = self.recent_results.results_of(summary)
+
+        earlier: list[ExposureSummary] = []
+        if summary.version > 1 and any(result.detector not in gather_job.finished for result in stored_results):
+            earlier = self._results.earlier_versions(summary)
+            gather_job = keep_results(gather_job, stored_results, earlier)
+            summary = summarise(gather_job, run=gather_job.batch.run)
+
+        detector_results = [result for result in stored_results if result.detector in gather_job.finished]
+        if earlier and (unchanged := find_unchanged(summary, detector_results, earlier)):
+            return self._repeat(unchanged, summary)
+        return self._complete(summary, detector_results, start_s=start_s)
+
+    def _repeat(self, unchanged: ExposureSummary, new: ExposureSummary) -> ExposureSummary:
+        """Store an earlier version as a new one. It is not judged again, because the settings may have changed since."""
+        fields = {name: getattr(new, name) for name in ("version", "token", "reason", "detectors")}
+        summary = unchanged.model_copy(update=fields | {"products": {}, "gathered_at": datetime.now(UTC)})
+        copy_products(unchanged, summary, self._products)
+
+        self._results.put_summary(summary)
+        self._write_document(summary)
+        return summary
+
+    def _complete(
+        self, summary: ExposureSummary, detector_results: list[DetectorResult], *, start_s: float
+    ) -> ExposureSummary:
+        """Add the pictures, the fits and the verdict to a new summary, and store it."""
         neighbours = self._list_neighbours(summary)
 
         self._add_mosaics(summary, detector_results)
@@ -180,11 +208,9 @@ def _add_provenance(summary: ExposureSummary, detector_results: Iterable[Detecto
     timings = summary.timings | {"total_s": time.perf_counter() - start_s}
     summary.timings = {name: round(value, 4) for name, value in timings.items()}
     summary.gathered_at = datetime.now(UTC)
-
-    finished = summary.finished
     summary.provenance = summarise_provenance(
         summary.pipeline,
-        (result for result in detector_results if result.detector in finished),
+        detector_results,
         software_version=rapid.__version__,
         host=socket.gethostname(),
     )

@@ -1,7 +1,9 @@
 """Say which work on a night the results store still lacks, so that nobody takes its grades for final."""
 
+from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 
+from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.camera.models import Camera
@@ -28,10 +30,23 @@ def describe_unprocessed(results: ResultsStore, camera: Camera, day_obs: int) ->
     phrases += [f"master {kind} not built yet" for kind in _list_unbuilt_masters(results, camera, summaries)]
 
     # The newest exposures are reprocessed first, so the oldest one shows whether that has ended.
-    oldest = next((summary for summary in reversed(summaries) if summary.is_sky and summary.verdict), None)
+    graded = (summary for summary in reversed(summaries) if summary.is_sky and summary.verdict)
+    oldest = next((summary for summary in graded if not summary.not_redone), None)
     if oldest is not None:
         phrases += [f"master {kind} not applied to all exposures yet" for kind in _list_late_masters(results, oldest)]
     return phrases
+
+
+def describe_not_redone(results: ResultsStore, camera: str, days: Iterable[int]) -> str | None:
+    """Return a sentence on the exposures that keep earlier results, because new work has failed; None if there are none."""
+    summaries = (summary for day_obs in days for summary in results.summaries_not_redone(camera, day_obs=day_obs))
+    kept = {summary.exposure: summary for summary in summaries if not summary.is_build}
+    if not kept:
+        return None
+    newest = kept[max(kept)]
+    name = newest.metadata.single_file_name or newest.exposure
+    reason = next(iter(newest.not_redone.values()))
+    return one_line(f"The earlier results of {pluralize(len(kept), 'exposure')} are kept; {name} {reason}")
 
 
 def _list_unbuilt_masters(results: ResultsStore, camera: Camera, summaries: list[ExposureSummary]) -> list[str]:

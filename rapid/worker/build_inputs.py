@@ -15,15 +15,20 @@ from rapid.stores.results.store import ResultsStore
 
 @dataclass(frozen=True)
 class BuildInputs:
-    """The stored results of a build's usable exposures, and the reasons for leaving out the others, by exposure id."""
+    """The results and raws of a build's usable exposures, and the reasons for leaving out the others, by exposure id."""
 
     results: dict[int, DetectorResult]
+    uris: dict[int, str]
     skipped: dict[int, str]
 
     def find_exposure(self, uri: str) -> int | None:
         """Return the usable exposure that has a raw."""
-        ids_by_raw = {result.provenance.raw: exposure_id for exposure_id, result in self.results.items()}
-        return ids_by_raw.get(uri)
+        return {other: exposure_id for exposure_id, other in self.uris.items()}.get(uri)
+
+    def at(self, uris: dict[int, str]) -> "BuildInputs":
+        """Return the inputs whose raws were found at some URIs."""
+        gone = {exposure_id: "its raw is gone" for exposure_id in self.results if exposure_id not in uris}
+        return BuildInputs({exposure_id: self.results[exposure_id] for exposure_id in uris}, uris, self.skipped | gone)
 
 
 class BuildInputFinder:
@@ -52,7 +57,9 @@ class BuildInputFinder:
                 skipped[exposure_id] = excluded[job.detector]
             else:
                 usable[exposure_id] = results[0]
-        return BuildInputs(usable, skipped)
+
+        uris = {exposure_id: result.provenance.raw for exposure_id, result in usable.items()}
+        return BuildInputs(usable, uris, skipped)
 
     def find_excluded_amps(self, camera: Camera, info: ExposureInfo) -> Mapping[str, str]:
         """Return the amps that are excluded in one input, with the reason."""

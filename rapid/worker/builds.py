@@ -18,13 +18,14 @@ from rapid.worker.build_inputs import BuildInputFinder, BuildInputs
 from rapid.worker.messages import ChildReply
 from rapid.worker.new_calibs import CalibRegistrar
 from rapid.worker.product_writer import ProductWriter
-from rapid.worker.raw_reader import RawReader, read_raw_of_result
+from rapid.worker.raw_reader import RawGoneError, RawReader, read_raw_of_result
 from rapid.worker.run import (
     ExcludedAmpsLookup,
     PipelineRun,
     PipelineRunner,
     PreparedRun,
     RawInput,
+    RawUnavailableError,
     make_frame,
     run_payloads,
 )
@@ -47,10 +48,36 @@ class BuildJobs:
     registrar: CalibRegistrar
 
     def run(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
-        """Combine the inputs of a job, and register the calib."""
-        finder = BuildInputFinder(self.results)
-        inputs = finder.find(job, camera)
-        get_excluded_amps = partial(finder.find_excluded_amps, camera)
+        """Combine the inputs of a job, and register the calib. A first build does without raws that are gone."""
+        inputs = BuildInputFinder(self.results).find(job, camera)
+        try:
+            return self._combine(job, pipeline, camera, inputs)
+        except RawUnavailableError as error:
+            if not self.raws.is_gone(error):
+                raise
+            uris = self._locate(inputs, camera)
+            if len(uris) < len(inputs.results) and self.raws.find_stored_results(job):
+                raise RawGoneError("the raw of an input is gone") from error  # Fewer would make a worse calib.
+            if not uris:
+                raise  # Their disk may come back.
+
+        newest_uri = uris[max(uris, key=job.inputs.index)]
+        return self._combine(job.model_copy(update={"raw_uri": newest_uri}), pipeline, camera, inputs.at(uris))
+
+    def _locate(self, inputs: BuildInputs, camera: Camera) -> dict[int, str]:
+        """Return the present URIs of the raws that can still be found, by exposure id."""
+        locator = self.raws.make_locator(camera)
+        uris = {}
+        for exposure_id, result in inputs.results.items():
+            try:
+                uris[exposure_id] = read_raw_of_result(locator, result).uri
+            except RawUnavailableError as error:
+                if not self.raws.is_gone(error):
+                    raise
+        return uris
+
+    def _combine(self, job: Job, pipeline: Pipeline, camera: Camera, inputs: BuildInputs) -> ChildReply:
+        get_excluded_amps = partial(BuildInputFinder(self.results).find_excluded_amps, camera)
 
         # A detector that lacks the last exposure of a series is built from its newest one.
         newest_raw = self.raws.read(job, camera, exposure_id=inputs.find_exposure(job.raw_uri))

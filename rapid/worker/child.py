@@ -26,7 +26,9 @@ import structlog
 
 from payloads.combine.stack import release_spare_file
 from payloads.kernel import watch_compilations
+from rapid.base.runtime.descendants import end_new_descendants
 from rapid.base.runtime.line_process import open_reply_pipe
+from rapid.base.runtime.scratch import prefer_scratch_folder
 from rapid.board.dispatch.models import PROMPT, Job
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
@@ -98,7 +100,7 @@ class ChildWorker:
         return self._run_by_kind[pipeline.job_kind](job, pipeline, camera)
 
     def _process_raw(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
-        raw = self._raws.read(job, camera)
+        raw = self._raws.read_or_find(job, camera)
         run = self.runner.run(raw, pipeline=pipeline, camera=camera, run_label=job.batch.run)
         self._writer.write(run)
 
@@ -125,11 +127,13 @@ class ChildWorker:
 
 
 def _export_to_payloads(settings: ChildSettings) -> None:
-    """Pass settings through the environment, because payloads do not read ours."""
+    """Apply settings to the whole process, because payloads do not read ours."""
     if settings.astrometry_folder is not None:
         os.environ[SKY_FOLDER_VARIABLE] = str(settings.astrometry_folder)
     if settings.templates is not None:
         os.environ["RAPID_TEMPLATES"] = str(settings.templates)
+    if settings.scratch_folder is not None:
+        prefer_scratch_folder(settings.scratch_folder)
     limit_postgresql_waits()  # for the Butlers that payloads open
 
 
@@ -154,7 +158,8 @@ def work(worker: "ChildWorker", commands: TextIO, send_reply: Callable[[ChildRep
             if PRELOAD in document:
                 reply = ChildReply(more=worker.preloads.run_step(Preload.model_validate(document[PRELOAD])))
             else:
-                reply = worker.run_job(Job.model_validate_json(line))
+                with end_new_descendants():
+                    reply = worker.run_job(Job.model_validate_json(line))
         except Exception as error:  # noqa: BLE001 - this job fails; the child continues with the next
             reply = ChildReply(error=describe_error(error))
         send_reply(reply)

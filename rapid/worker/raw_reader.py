@@ -1,14 +1,21 @@
 """Read the raws of jobs, and make sure that each file is still the exposure that is wanted."""
 
-from rapid.board.dispatch.models import Job
+from rapid.board.dispatch.models import Job, Priority
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import has_assigned_number
-from rapid.errors import NotFoundError, StoreError
-from rapid.outside.arrival.raw_locator import RawLocator
+from rapid.errors import NotFoundError, RapidError, Retry, StoreError
+from rapid.outside.arrival.raw_locator import RawLocator, list_folders
 from rapid.outside.arrival.source import read_raw
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.run import RawInput, RawUnavailableError
+
+
+class RawGoneError(RapidError):
+    """Work cannot be repeated, because a raw is gone. Its stored result stays, so the job need neither wait nor fail."""
+
+    code = "gone"
+    retry = Retry.IGNORE
 
 
 class RawReader:
@@ -37,6 +44,42 @@ class RawReader:
         if has_assigned_number(raw.uri) and self.make_locator(camera).is_replaced(raw.uri, exposure_id, job.detector):
             raise RawUnavailableError.replaced(raw.uri, exposure_id)
         return raw
+
+    def read_or_find(self, job: Job, camera: Camera) -> RawInput:
+        """Return the raw of a job. If it already has a result, search for a missing raw instead of waiting for it.
+
+        Raises
+        ------
+        RawGoneError
+            Raised if that search fails.
+        """
+        try:
+            return self.read(job, camera)
+        except RawUnavailableError as error:
+            if not self.is_gone(error) or job.priority is not Priority.BACKLOG:
+                raise
+            locator = self.make_locator(camera)
+            measured = locator.describe(self.find_stored_results(job))
+            if not measured or measured[0].is_retaken:
+                raise
+
+        try:
+            return read_raw_of_result(locator, measured[0].result)
+        except RawUnavailableError as error:
+            if error.is_missing:
+                raise RawGoneError("its raw is gone") from error
+            raise
+
+    def is_gone(self, error: RawUnavailableError) -> bool:
+        """Return whether a raw is missing although the watched folders are there. Otherwise its disk may come back."""
+        return error.is_missing and all(folder.is_dir() for folder in list_folders(self._raws))
+
+    def find_stored_results(self, job: Job) -> list[DetectorResult]:
+        """Return the result that a job would replace, in a list."""
+        key = job.batch
+        return self._results.results(
+            key.exposure_id, camera=job.camera, run=key.run, pipeline=key.pipeline, detector=job.detector
+        )
 
 
 def read_raw_of_result(locator: RawLocator, result: DetectorResult) -> RawInput:

@@ -287,6 +287,9 @@ class Worker:
 
     async def _report_failure(self, job: Job, error: dict[str, Any]) -> None:
         state = await _retry_while_leased(job, lambda: self._job_queue.fail(job, error))
+        if error.get("retry") == Retry.IGNORE:
+            log.info("job ended without a new result", message=error.get("message"))
+            return
         if error.get("retry") == Retry.WAIT and state != "dead":  # "dead" means that no attempts are left
             log.warning(
                 "a raw file or a store is unavailable; the job will be retried",

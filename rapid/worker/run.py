@@ -56,6 +56,11 @@ class RawUnavailableError(RapidError):
         """Return the error for a file that is no longer the raw of an exposure."""
         return cls(NotFoundError("raw of exposure", exposure_id, advice=f"{uri} is gone, or another exposure now"), uri)
 
+    @property
+    def is_missing(self) -> bool:
+        """Whether its store has answered that it is not there."""
+        return self._cause_code == NotFoundError.code
+
     def to_dict(self) -> dict[str, Any]:
         """Return the fields of the error, with the code of its cause."""
         return {**super().to_dict(), "code": self._cause_code}

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from pydantic import ValidationError
 
+from tests.chaos.losses import LossNight
 from tests.chaos.night import CAMERAS, ChaosNight, list_detectors, register_camera_of_size, set_environment
 from tests.chaos.schedule import NightSize, make_schedule, schedule_to_json
 from tests.support.fork_server import ForkedProcess, start_roles_with
@@ -33,6 +34,9 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--exposures", type=int, default=30, help="number of exposures (default 30)")
     parser.add_argument("--detectors", type=int, choices=CAMERAS, default=205, help="number of CCDs (default 205)")
     parser.add_argument("--raws", type=int, default=5, help="number of faulty raws per exposure (default 5)")
+    parser.add_argument(
+        "--losses", type=int, default=5, help="rounds of lost raws and late calibs, in a night of their own (default 5)"
+    )
     parser.add_argument("--workers", type=int, default=4)
     parser.add_argument("--outages", type=int, default=1, help="number of Redis outages of 10 s (default 1)")
     parser.add_argument(
@@ -93,6 +97,8 @@ def play(arguments: argparse.Namespace, environment: pytest.MonkeyPatch) -> int:
     folder.mkdir(parents=True, exist_ok=True)
     (folder / MARKER).touch()
     (folder / "schedule.json").write_text(schedule_json)
+    if arguments.losses:
+        LossNight(folder / "losses", environment, seed=arguments.seed, n_rounds=arguments.losses).play()
     if arguments.light:
         use_light_pipelines(folder / "pipelines", environment)
     with serve_postgres() if arguments.postgres else contextlib.nullcontext("") as url:

@@ -1,4 +1,4 @@
-"""A night in which version 0.6.0 has erased grades opens, with everything from which they can be restored."""
+"""A night in which version 0.6.0 has erased grades is repaired from what is stored, without its raws."""
 
 import json
 import shutil
@@ -8,9 +8,11 @@ import pytest
 
 from rapid.stores.results.store import open_results
 from tests.compatibility.archives import unpack
-from tests.compatibility.installation import SMALL_CAMERA
+from tests.compatibility.installation import SMALL_CAMERA, open_installation
 from tests.compatibility.read_folder import find_lost
-from tests.compatibility.write_late_master import GONE
+from tests.compatibility.write_late_master import DAY_OBS, GONE, describe_night
+from tests.support.fork_server import ForkedProcess, run_rapid
+from tests.support.waiting import wait_until
 
 
 @pytest.mark.parametrize("stage", ["waiting", "expired"])
@@ -33,3 +35,41 @@ def test_the_first_summaries_and_the_results_are_still_stored(stage, tmp_path):
             (result,) = results.results(exposure)
             assert result.metrics["n_stars"] == original["metrics"]["n_stars_median"]
             assert (folder / "data/products" / result.products["stars"]).is_file()
+
+
+@pytest.fixture(params=["waiting", "expired"])
+def damaged(request, tmp_path):
+    shutil.copytree(unpack("1ca9a94a") / "late_master" / request.param, tmp_path / "site")
+    return open_installation(tmp_path / "site", SMALL_CAMERA)
+
+
+def list_unrepaired(system):
+    before = json.loads((system.folder / "answers.json").read_text())["before"]
+    with closing(open_results(str(system.folder / "data/results.sqlite"))) as results:
+        now = describe_night(results)
+    return [
+        lost
+        for index in GONE
+        for field in ("grade", "metrics")
+        for lost in find_lost(before[index][field], json.loads(json.dumps(now[index][field])), field)
+    ]
+
+
+def test_the_first_command_that_reads_the_night_has_its_grades_back(damaged):
+    done = run_rapid("night", "keep", DAY_OBS, env=damaged.environment)
+    assert "5 Good, 1 Bad;" in done.stderr
+    assert "not processed yet" not in done.stderr
+    assert list_unrepaired(damaged) == []
+
+
+@pytest.mark.slow("starts all roles")
+def test_a_running_system_repairs_the_night_and_says_what_it_could_not_redo(damaged):
+    damaged.environment["RAPID_BUILD_CALIBS"] = "true"
+    with damaged.running(popen=ForkedProcess):
+        wait_until(lambda: not list_unrepaired(damaged))
+        sentence = "The earlier results of 3 exposures are kept"
+        wait_until(
+            lambda: sentence in run_rapid("night", "keep", DAY_OBS, env=damaged.environment).stderr, interval_s=1
+        )
+        assert "may still change" not in run_rapid("night", "keep", DAY_OBS, env=damaged.environment).stderr
+    assert list_unrepaired(damaged) == []

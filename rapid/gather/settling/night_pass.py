@@ -17,6 +17,7 @@ from payloads.verdict.requirements import load_requirements
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.errors import ConfigurationError, RapidError, Retry
+from rapid.gather.settling.repair import repair_summary
 from rapid.gather.settling.summaries import SummaryReviser
 from rapid.judging.dependencies import Comparisons, hash_inputs, hash_other_nights, hash_settings
 from rapid.judging.hindsight import Hindsight
@@ -26,7 +27,7 @@ from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.deepest_exposures import DeepestExposures
 from rapid.stores.results.due import DueStore, NightKey, Stage
-from rapid.stores.results.due_schema import DueWork
+from rapid.stores.results.due_schema import WHOLE_NIGHT, DueWork
 from rapid.stores.results.feature_schema import SeriesKey
 from rapid.stores.results.features import FeatureStore, make_selector
 from rapid.stores.results.models import IMPORTED_PIPELINE, ExposureSummary
@@ -96,6 +97,8 @@ class FeatureRenewal:
         requirements: Path | None,
     ) -> None:
         self._night, self._results, self._lease, self._camera = night, results, lease, camera
+        self._products = products
+        self._requirements = requirements
         self._limits = load_requirements(requirements)
         self._reviser = SummaryReviser(results, products, night, camera=camera, requirements=requirements)
         self._due = DueStore(results.engine)
@@ -110,6 +113,8 @@ class FeatureRenewal:
 
     def run(self) -> Steps:
         """Do the work, and leave the night's hindsight due."""
+        yield from self._repair_summaries()
+
         camera, run, day_obs = self._night
         pipelines = {pipeline for pipeline, _ in self._open_features().list_systems(camera, day_obs, run=run)}
         selectors = [make_selector(SeriesKey(camera, run, pipeline), day_obs) for pipeline in sorted(pipelines)]
@@ -121,6 +126,21 @@ class FeatureRenewal:
             self._open_features().put_baselines(selector)
 
         self._due.finish_features(self._night, self._marks, self._lease)
+
+    def _repair_summaries(self) -> Steps:
+        """Restore lost results in the marked summaries. The rest of the pass treats these as new measurements."""
+        camera, run, day_obs = self._night
+        for exposure, pipeline in self._results.regathered_batches(camera, day_obs=day_obs, run=run):
+            if self._changed.isdisjoint({WHOLE_NIGHT, exposure}):
+                continue
+            summary = self._results.latest_summary(camera, exposure, pipeline=pipeline, run=run)
+            repaired = summary and repair_summary(
+                summary, self._results, self._products, requirements=self._requirements
+            )
+            if repaired:
+                self._changed.add(exposure)
+                self._first_revised = min(self._first_revised, exposure)
+            yield [repaired] if repaired else []
 
     def _open_features(self) -> FeatureStore:
         return FeatureStore(self._results.engine, self._limits)

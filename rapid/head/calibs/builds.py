@@ -119,8 +119,10 @@ class CalibBuilder(LeaderService):
         is_finished_by_build: dict[tuple[str, int], bool] = {}
         for sequence in sequences:
             key = make_build_key(sequence)
-            if key in summary_by_key or await self._job_queue.state(key) is not None:
-                is_finished_by_build[sequence.key] = key in summary_by_key and key not in awaited_keys
+            if key in summary_by_key:
+                is_finished_by_build[sequence.key] = key not in awaited_keys
+            elif (build_state := await self._job_queue.state(key)) is not None:
+                is_finished_by_build[sequence.key] = not expects_more_results(build_state, status)
             elif sequence.is_complete and await self._is_built_on_request(sequence):
                 is_finished_by_build[sequence.key] = True
         exposures_without_summary = find_exposures_without_summary(

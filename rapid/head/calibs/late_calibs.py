@@ -16,6 +16,7 @@ from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.calib_admission import COMPARED_KINDS
+from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.refused_calibs import read_refused_calibs
@@ -23,13 +24,16 @@ from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline_kinds import JobKind
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
+from rapid.outside.arrival.inspect_file import read_stat_signature
 from rapid.stores.calibs.chooser import CalibChooser
-from rapid.stores.results.models import UNSETTLED, CalibRecord, CalibState, DetectorResult
+from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult, DetectorState
 
 log = structlog.get_logger()
 
 MAX_ACTIVE_BATCHES = 20
 """Maximum number of reprocessed batches in the job queue at a time."""
+
+ACTIVE_STATES = frozenset({DetectorState.QUEUED, DetectorState.RUNNING})
 
 MAX_CHECKED_BATCHES = 100
 """Maximum number of batches that are checked at a time, so that builds are not delayed."""
@@ -89,7 +93,7 @@ class LateCalibReprocessor:
             return
         for key in list(self._active_batches):
             state = await self._job_queue.state(key)
-            if state is None or not any(detector.state in UNSETTLED for detector in state.detectors.values()):
+            if state is None or not any(status.state in ACTIVE_STATES for status in state.detectors.values()):
                 self._active_batches.discard(key)
         waiting = sorted(self._unchecked_batches - self._active_batches, key=lambda key: key.exposure_id, reverse=True)
         for key in waiting[:MAX_CHECKED_BATCHES]:
@@ -138,7 +142,10 @@ class LateCalibReprocessor:
         """Return the calibs that the results of a batch lack, by detector."""
         self._chooser.refresh()
         late_calibs_by_detector: dict[int, set[str]] = {}
+        not_redone = stored_batch.summary.not_redone if stored_batch.summary else {}
         for result in stored_batch.results.values():
+            if result.detector in not_redone and _is_missing_file(result.provenance.raw):
+                continue  # Otherwise each start of a head would search for it again.
             info = stored_batch.summary.info if stored_batch.summary else {"physical_filter": result.physical_filter}
             metadata, refused = StoredMetadata({**info, "begin": result.begin}), read_refused_calibs(result.metrics)
             for kind in COMPARED_KINDS:
@@ -173,3 +180,8 @@ def select_earlier_nights(nights: Sequence[tuple[int, int]], day_obs: int) -> li
 def is_prompt_sky_batch(key: BatchKey, image_type: str) -> bool:
     """Return whether a batch has the prompt results of a sky image."""
     return key.run == PROMPT and key.job_kind is JobKind.RAW and is_on_sky(image_type, {})
+
+
+def _is_missing_file(uri: str) -> bool:
+    path = split_uri(uri)[0]
+    return "://" not in path and read_stat_signature(path) is None

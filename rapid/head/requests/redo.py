@@ -25,7 +25,7 @@ from rapid.head.requests.redo_plan import (
 )
 from rapid.head.requests.request_context import RequestContext
 from rapid.head.requests.request_handler import RequestHandler
-from rapid.stores.results.models import UNSETTLED
+from rapid.stores.results.models import UNSETTLED, DetectorState, DetectorStatus
 
 log = structlog.get_logger()
 
@@ -159,7 +159,7 @@ class RedoRequestHandler(RequestHandler):
         failure_reasons = dict.fromkeys(still_bad_detectors, "its new result used bad inputs again")
         for detector in batch.requested_detectors - finished:
             status = state.detectors.get(detector)
-            failure_reasons[detector] = f"{status.state.value}: {status.reason}" if status else "not processed"
+            failure_reasons[detector] = _explain_end(status)
         self._mark_ended(plan, batch, failure_reasons)
 
     async def _find_still_bad(self, plan: RedoPlan, key: BatchKey) -> set[int]:
@@ -233,3 +233,11 @@ class RedoRequestHandler(RequestHandler):
     def _make_answer(self, state: RequestState) -> RequestAnswer:
         is_complete = self._plan is not None and not self._plan.not_redone and state is RequestState.DONE
         return RequestAnswer(is_complete=is_complete, redo=self._answer)
+
+
+def _explain_end(status: DetectorStatus | None) -> str:
+    if status is None:
+        return "not processed"
+    if status.state is DetectorState.EXCLUDED and status.reason:  # This is also the state of a job whose raw is gone.
+        return status.reason
+    return f"{status.state.value}: {status.reason}"

@@ -59,10 +59,13 @@ class MeasuredRaw:
     ----------
     version
         Its size, modification time and fingerprint; None if only the checksum in its result is known.
+    is_retaken
+        Whether its exposure has been taken again since.
     """
 
     result: DetectorResult
     version: StoredRawVersion | None
+    is_retaken: bool = False
 
     @property
     def file(self) -> str:
@@ -171,7 +174,7 @@ class RawLocator:
             version = versions.get(key)
             fingerprint = Fingerprint.from_text(version.fingerprint) if version else None
             is_of_retake = fingerprint and fingerprint.begin != (result.begin.isoformat() if result.begin else "")
-            raws[key] = MeasuredRaw(result, None if is_of_retake else version)
+            raws[key] = MeasuredRaw(result, None if is_of_retake else version, bool(is_of_retake))
         return list(raws.values())
 
     def locate(self, raw: MeasuredRaw) -> str | None:

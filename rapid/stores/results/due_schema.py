@@ -13,7 +13,10 @@ from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import may_be_on_sky
 from rapid.stores.results.changes_schema import night_change
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.schema import metadata
+from rapid.stores.results.schema import exposure_summary, metadata
+
+WHOLE_NIGHT = 0
+"""The exposure of a mark that concerns all exposures of its night."""
 
 
 class DueWork(StrEnum):
@@ -38,7 +41,7 @@ night_due = Table(
     Column("run", String(64), nullable=False),
     Column("day_obs", Integer, nullable=False),
     Column("work", String(32), nullable=False),
-    Column("exposure", BigInteger, nullable=False),  # 0 for the whole night
+    Column("exposure", BigInteger, nullable=False),
     Column("resume_at", BigInteger),  # the first exposure that a pass has not finished; null until one has begun
     Column("is_awaited", Boolean),
     Column("error", String(500)),
@@ -79,7 +82,9 @@ def mark_summary(connection: sa.Connection, summary: ExposureSummary, work: DueW
     connection.execute(_ADD_MARK, night | {"work": work.value, "exposure": summary.exposure})
 
 
-def mark_night(connection: sa.Connection, camera: str, day_obs: int, work: DueWork, *, exposure: int = 0) -> None:
+def mark_night(
+    connection: sa.Connection, camera: str, day_obs: int, work: DueWork, *, exposure: int = WHOLE_NIGHT
+) -> None:
     """Mark a night in every run that has it."""
     _mark_where(connection, work, exposure, _NIGHTS.camera == camera, _NIGHTS.day_obs == day_obs)
 
@@ -92,12 +97,19 @@ def mark_exposures(connection: sa.Connection, camera: str, exposures: Iterable[i
 
 def mark_nights_from(connection: sa.Connection, camera: str, first_day_obs: int) -> None:
     """Mark the hindsight of a night and of all later ones."""
-    _mark_where(connection, DueWork.HINDSIGHT, 0, _NIGHTS.camera == camera, _NIGHTS.day_obs >= first_day_obs)
+    _mark_where(connection, DueWork.HINDSIGHT, WHOLE_NIGHT, _NIGHTS.camera == camera, _NIGHTS.day_obs >= first_day_obs)
 
 
 def mark_all_nights(connection: sa.Connection) -> None:
     """Mark every night for a repair, because an earlier version may have left it unfinished."""
-    _mark_where(connection, DueWork.FEATURES, 0)
+    _mark_where(connection, DueWork.FEATURES, WHOLE_NIGHT)
+
+
+def mark_regathered_nights(connection: sa.Connection) -> None:
+    """Mark the nights with several versions of a summary, of which the last may have lost results."""
+    summaries = exposure_summary.c
+    of_night = (summaries[name] == _NIGHTS[name] for name in ("camera", "run", "day_obs"))
+    _mark_where(connection, DueWork.FEATURES, WHOLE_NIGHT, sa.exists().where(*of_night, summaries.version > 1))
 
 
 def _mark_where(connection: sa.Connection, work: DueWork, exposure: int, *conditions: sa.ColumnElement[bool]) -> None:

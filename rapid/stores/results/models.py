@@ -179,8 +179,12 @@ UNSETTLED = frozenset({DetectorState.WAITING, DetectorState.QUEUED, DetectorStat
 SETTLED = frozenset(DetectorState) - UNSETTLED
 
 
+NOT_REDONE = "could not be processed again"
+"""How the reason of a finished detector begins if it keeps an earlier result."""
+
+
 class DetectorStatus(Model):
-    """State of one expected detector in a summary, with the reason if it is not finished."""
+    """State of one expected detector in a summary, with the reason if it is not finished or could not be redone."""
 
     model_config = ConfigDict(frozen=True)
 
@@ -265,6 +269,11 @@ class ExposureSummary(JobKindMixin, NoExtraFieldsModel):
     def not_arrived(self) -> frozenset[int]:
         """The detectors whose raws have not arrived."""
         return self._select_detectors(DetectorState.WAITING)
+
+    @property
+    def not_redone(self) -> dict[int, str]:
+        """The detectors that keep an earlier result, because their new job has ended without one, with the reason."""
+        return {number: reason for number in sorted(self.finished) if (reason := self.detectors[number].reason)}
 
     def _select_detectors(self, state: DetectorState) -> frozenset[int]:
         return frozenset(number for number, status in self.detectors.items() if status.state is state)

@@ -25,7 +25,7 @@ from rapid.stores.results.due import DueStore
 from rapid.stores.results.due_schema import DueWork, mark_summary
 from rapid.stores.results.engine import open_engine
 from rapid.stores.results.failures import FailureStore
-from rapid.stores.results.models import IMPORTED_PIPELINE, ExposureSummary, Scalar
+from rapid.stores.results.models import IMPORTED_PIPELINE, NOT_REDONE, ExposureSummary, Scalar
 from rapid.stores.results.nights import NightCounts, exposures_of_night, night_stamp, without_index
 from rapid.stores.results.registry import CalibRegistry
 from rapid.stores.results.sql import cast_to_text, match_record, match_values, record_to_document, record_to_row, upsert
@@ -225,6 +225,24 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
             columns.camera == camera, columns.exposure == exposure, *self._visible_summaries
         ).order_by(columns.run, columns.pipeline, columns.version.desc())
         return [read_summary(row) for row in self._fetch(statement)]
+
+    def earlier_versions(self, summary: ExposureSummary) -> list[ExposureSummary]:
+        """Return the versions of a summary before this one, newest first."""
+        statement = _OF_ANY_VERSION.filter_by(**identify_batch(summary)).where(_SUMMARY.version < summary.version)
+        return [read_summary(row) for row in self._fetch(statement.order_by(_SUMMARY.version.desc()))]
+
+    def regathered_batches(self, camera: str, *, day_obs: int, run: str) -> list[tuple[int, str]]:
+        """Return (exposure, pipeline) of every summary of a night that has several versions, oldest first."""
+        statement = sa.select(_SUMMARY.exposure, _SUMMARY.pipeline).filter_by(camera=camera, day_obs=day_obs, run=run)
+        rows = self._fetch(statement.where(_SUMMARY.newest, _SUMMARY.version > 1))
+        return sorted((row.exposure, row.pipeline) for row in rows)
+
+    def summaries_not_redone(self, camera: str, *, day_obs: int) -> list[ExposureSummary]:
+        """Return a night's newest summaries in which a detector keeps an earlier result. The others are not decoded."""
+        may_have_one = (_SUMMARY.version > 1) & sa.cast(_SUMMARY.document, sa.Text).contains(NOT_REDONE)
+        statement = _NEWEST_OF_RUN.where(_SUMMARY.day_obs == day_obs, may_have_one)
+        summaries = map(read_summary, self._fetch(statement, {"camera": camera, "run": "prompt"}))
+        return [summary for summary in summaries if summary.not_redone]
 
     def summaries_of_other_pipelines(self, summary: ExposureSummary) -> list[ExposureSummary]:
         """Return the newest summaries that other pipelines of the same run have made of a summary's exposure."""

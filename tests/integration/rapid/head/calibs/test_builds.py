@@ -7,6 +7,7 @@ from payloads.isr.linearity import correct, make_linearity_splines
 from payloads.verification.models import Verification
 from rapid.errors import PayloadError
 from rapid.stores.results.models import CalibState
+from rapid.worker.raw_reader import RawGoneError
 from tests.integration.rapid.head.calibs.lab import A00, Lab
 
 LEVELS = (500, 1500, 4000, 8000, 15_000, 25_000, 40_000, 55_000, 70_000, 90_000, 105_000)
@@ -203,3 +204,16 @@ def test_defects_come_from_the_finished_masters_on_every_afternoon(make, monkeyp
         assert list(result.provenance.input_sha256) == [str(exposure) for exposure in darks + flats]
         files = [path for path in (lab.folder / "calibs").rglob("*") if path.is_file()]
         assert sum(path.stat().st_size for path in files) <= 12 * rate.size * len(files) / 4
+
+
+@pytest.mark.parametrize("gone", [0, -1], ids=["the oldest", "the newest"])
+def test_a_first_build_does_without_a_deleted_raw_but_a_second_keeps_the_master(lab, gone):
+    biases = [lab.take("bias") for _ in range(5)]
+    for exposure in biases:
+        lab.process(exposure)
+    lab.taken[biases[gone]][1].unlink()
+    result = lab.build("bias", biases)
+    assert (result.exposure, result.metrics["inputs_excluded"]) == (biases[-1], f"{biases[gone]}: its raw is gone")
+
+    with pytest.raises(RawGoneError):
+        lab.build("bias", biases)

@@ -1,0 +1,11 @@
+"""No exposure loses a result, and every lost CCD is reported, whatever the order of the events."""
+
+import pytest
+
+from tests.chaos.losses import LossNight
+
+
+@pytest.mark.slow("starts all roles, and waits for late raws")
+@pytest.mark.parametrize("seed", [1, 2])
+def test_lost_raws_late_calibs_patterns_and_failures_lose_and_hide_nothing(tmp_path, monkeypatch, seed):
+    LossNight(tmp_path, monkeypatch, seed=seed).play()

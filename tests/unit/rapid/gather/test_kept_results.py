@@ -1,0 +1,99 @@
+"""A summary keeps each stored result until a new one has replaced it, unless the exposure was taken again (I12)."""
+
+from contextlib import closing
+from datetime import datetime
+
+import pytest
+
+from rapid.board.dispatch.models import BatchKey
+from rapid.gather.decide import summarise
+from rapid.gather.settling.repair import repair_summary
+from rapid.gather.summary_maker import SummaryMaker
+from rapid.stores.products.store import open_products
+from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
+from rapid.stores.results.store import open_results
+from tests.support.records import make_result
+from tests.unit.rapid.gather.test_gather_steps import JOB
+
+BEGIN = "2026-11-21T03:00:00"
+LATER = "2026-11-21T03:10:00"
+
+
+class Exposure:
+    """Two CCDs with results, of which the second is processed again."""
+
+    def __init__(self, results, products) -> None:
+        self.results = results
+        self.products = products
+        self.maker = SummaryMaker(results, products, steps=(), requirements=None, draws_mosaics=False)
+        self.store(93, 100.0)
+        self.store(94, 200.0)
+        self.first = self.maker.make_summary(self.make_job(1, DetectorState.FINISHED))
+
+    def store(self, detector, sky_e, **calibs) -> None:
+        self.result = make_result(1, detector, metrics={"sky_level_e": sky_e}, begin=datetime.fromisoformat(BEGIN))
+        self.result.provenance = self.result.provenance.model_copy(update={"calibs": calibs})
+        self.results.put_result(self.result)
+
+    def make_job(self, version, state, *, begin=BEGIN):
+        is_finished = state is DetectorState.FINISHED
+        finished = frozenset({93, 94} if is_finished else {93})
+        stored = self.results.results(self.result.exposure)
+        fields = {
+            "batch": BatchKey(exposure_id=self.result.exposure, pipeline=self.result.pipeline),
+            "camera": self.result.camera,
+            "image_type": "science",
+            "version": version,
+            "reason": GatherReason.REGATHER,
+            "finished": finished,
+            "detectors": {
+                93: DetectorStatus(state=DetectorState.FINISHED),
+                94: DetectorStatus(state=state, reason=None if is_finished else "why"),
+            },
+            "results": {result.detector: result.metrics for result in stored if result.detector in finished},
+            "info": {"begin": begin},
+        }
+        return JOB.model_copy(update=fields)
+
+
+@pytest.fixture
+def exposure(tmp_path):
+    with closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+        yield Exposure(results, open_products(str(tmp_path / "products")))
+
+
+@pytest.mark.parametrize("state", [state for state in DetectorState if state is not DetectorState.FINISHED])
+def test_a_new_job_without_a_result_changes_nothing(exposure, state):
+    second = exposure.maker.make_summary(exposure.make_job(2, state))
+    assert (second.version, second.n_finished, second.is_complete) == (2, 2, True)
+    assert (second.verdict, second.metrics) == (exposure.first.verdict, exposure.first.metrics)
+    has_ended = state.value not in {"waiting", "queued", "running"}
+    assert second.not_redone == ({94: "could not be processed again: why"} if has_ended else {})
+
+
+def test_new_and_kept_results_are_combined(exposure):
+    exposure.store(93, 120.0, bias="new")
+    assert (
+        exposure.maker.make_summary(exposure.make_job(2, DetectorState.FAILED)).metrics["sky_level_e_median"] == 160.0
+    )
+
+
+def test_the_result_of_an_earlier_take_is_neither_kept_nor_restored(exposure):
+    second = exposure.maker.make_summary(exposure.make_job(2, DetectorState.FAILED, begin=LATER))
+    assert second.finished == {93}
+    assert repair_summary(second, exposure.results, exposure.products, requirements=None) is None
+
+
+def test_a_summary_that_has_lost_some_of_its_ccds_is_repaired_in_place(exposure):
+    exposure.store(93, 120.0, bias="new")
+    damaged = summarise(exposure.make_job(2, DetectorState.SUPERSEDED), run="prompt")
+    damaged.metrics["of_a_plugin"] = 1
+    exposure.results.put_summary(damaged)
+
+    repair_summary(damaged, exposure.results, exposure.products, requirements=None)
+    repaired = exposure.results.same_summary(damaged)
+    assert (repaired.metrics["sky_level_e_median"], repaired.metrics["of_a_plugin"], repaired.n_finished) == (
+        160.0,
+        1,
+        2,
+    )
