@@ -125,9 +125,9 @@ class StarComparison:
 
     def estimate_dimming_by_rank(self) -> Estimate | None:
         """Return the extinction of a cloud so thick that too few stars are left to match; None for other exposures."""
-        current_mags, reference_mags = (
-            np.sort(stars.mag[stars.measured]) for stars in (self.current_stars, self.reference_stars)
-        )
+        current, reference = self._matcher.find_stars_on_common_detectors()
+        current_mags = np.sort(self.current_stars.mag[current])
+        reference_mags = np.sort(self.reference_stars.mag[reference])
         if not MIN_STARS_PER_AREA <= len(current_mags) < min(len(reference_mags) / 2, MIN_STARS_TO_RECOGNISE):
             return None
         dimming = median(current_mags - reference_mags[: len(current_mags)])

@@ -65,3 +65,12 @@ def test_a_change_of_the_pattern_blames_neither_the_pointing_nor_the_sky(tmp_pat
             results.put_summary(summary)
             texts.append(summary.verdict.text)
     assert texts == ["Good (cloud not checked).", "Good.", "Good."]
+
+
+@pytest.mark.parametrize(("earlier_ccds", "loss_mag", "estimate_mag"), [(ALL, 2.5, 2.5), (ALL[1:], 0.0, None)])
+def test_ranks_are_compared_only_on_common_ccds(earlier_ccds, loss_mag, estimate_mag):
+    row = make_row(ALL[0], 1, loss_mag)
+    row.areas = {name: values[:10] for name, values in row.areas.items()}
+    reference = ReferenceExposure(FEATURES, [make_row(detector, 1, 0.0) for detector in earlier_ccds], INFO)
+    estimate = StarComparison([row], INFO, reference, CAMERA).estimate_dimming_by_rank()
+    assert (estimate and estimate.value) == pytest.approx(estimate_mag)
