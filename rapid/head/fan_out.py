@@ -35,7 +35,15 @@ from rapid.head.quarantine import Quarantine
 from rapid.head.replaced_raws import ReplacedRawReprocessor
 from rapid.head.requests.open_requests import OpenRequests
 from rapid.outside.arrival.arrival_filter import format_uri, make_quarantine
-from rapid.outside.arrival.models import Arrival, ExpectedSensors, RawArrived, RawHeader, RawQuarantined, RawVersion
+from rapid.outside.arrival.models import (
+    Arrival,
+    ExpectedSensors,
+    HeaderCorrected,
+    RawArrived,
+    RawHeader,
+    RawQuarantined,
+    RawVersion,
+)
 from rapid.outside.arrival.source import get_raw_header
 
 log = structlog.get_logger()
@@ -140,6 +148,9 @@ class FanOut:
             exposure.read_out_names, exposure.sensor_list_uri = arrival.detector_names, arrival.uri
             if exposure.raws:
                 self._waiting_exposures.setdefault(exposure.exposure_id, [])
+        elif isinstance(arrival, HeaderCorrected):
+            self._exposures.add(arrival.header)
+            self._waiting_exposures.setdefault(arrival.exposure_id, [])
         else:
             raw = await self._read_header_or_quarantine(arrival)
             if raw is not None:

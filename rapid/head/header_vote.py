@@ -34,12 +34,16 @@ class HeaderVote:
             self.add(raw)
 
     def add(self, raw: RawHeader) -> None:
-        """Count a raw, and choose the winner again."""
+        """Count a raw, and choose the winner again. One whose header was not read only stands in until there is another."""
+        if raw.is_shared:
+            self.winner = self.winner or raw
+            return
+
         claim = hash(repr(raw.info.list_exposure_values()))
         self._claim_by_file[raw.info.detector, raw.info.is_guider] = claim
-        # A claim is represented by a header that was really read, and among those by that of the first detector.
+        # A claim is represented by the header of its first detector.
         candidates = raw, self._raw_by_claim.get(claim, raw)
-        self._raw_by_claim[claim] = min(candidates, key=lambda other: (other.is_shared, other.info.detector))
+        self._raw_by_claim[claim] = min(candidates, key=lambda other: other.info.detector)
 
         n_votes = Counter(self._claim_by_file.values())
         ranked = sorted(self._raw_by_claim.items(), key=lambda item: _rank(item[1].info, n_votes[item[0]]))

@@ -16,7 +16,7 @@ from rapid.outside.arrival.arrival_filter import parse_sidecar_name
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.inspect_file import inspect_file
-from rapid.outside.arrival.models import Arrival, ExpectedSensors, RawArrived
+from rapid.outside.arrival.models import Arrival, ExpectedSensors, RawArrived, RawQuarantined
 from rapid.outside.arrival.source import RawSource, get_raw_header, open_source
 from rapid.stores.products.s3 import client_for, is_s3_uri, parse_store_url
 from rapid.stores.products.store import url_to_path
@@ -126,8 +126,9 @@ def describe_arrival(arrival: Arrival, source: RawSource) -> Iterator[RecordedAr
         if written_s is not None:
             yield RecordedSidecar(arrival.exposure_id, tuple(sorted(arrival.detector_names)), written_s)
         return
-    if not isinstance(arrival, RawArrived):
+    if isinstance(arrival, RawQuarantined):
         yield from _make_damaged_raw(arrival.uri, arrival.code, written_s or arrival.quarantined_at.timestamp())
+    if not isinstance(arrival, RawArrived):
         return
     try:
         header = get_raw_header(arrival, source)

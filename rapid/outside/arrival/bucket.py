@@ -30,7 +30,7 @@ from rapid.outside.arrival.bucket_watcher import POLL_S, BucketWatcher, Inspecte
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner
 from rapid.outside.arrival.lost_notifications import UnannouncedRaws
-from rapid.outside.arrival.models import Arrival, IsProcessedCheck, RawHeader, RawVersion
+from rapid.outside.arrival.models import Arrival, HeaderCorrected, IsProcessedCheck, RawHeader, RawVersion
 from rapid.outside.arrival.notification import NotificationReceipt, ObjectCreated, parse_notification
 from rapid.outside.arrival.range_reader import (
     RangedBytes,
@@ -129,7 +129,7 @@ class BucketSource:
         """
         self._filter = ArrivalFilter()
         self.unannounced = UnannouncedRaws()
-        watcher = BucketWatcher(self, asyncio.get_running_loop())
+        watcher = BucketWatcher(self, asyncio.get_running_loop(), self._shared_headers)
         with self._lock:
             self._watcher = watcher
         try:
@@ -137,6 +137,8 @@ class BucketSource:
                 for inspected_object in await watcher.next_inspected():
                     for arrival in self._make_arrivals(inspected_object):
                         yield arrival
+                for raw in watcher.take_corrected_headers():
+                    yield HeaderCorrected(uri=raw.uri, exposure_id=raw.info.exposure_id, header=raw)
         finally:
             with self._lock:
                 if self._watcher is watcher:

@@ -21,6 +21,7 @@ from rapid.outside.arrival.listing_cost import ListingDurationEstimator
 from rapid.outside.arrival.lost_notifications import UnannouncedRaws
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.notification import EventOrderFilter, ObjectCreated
+from rapid.outside.arrival.shared_headers import SharedHeaders
 
 log = structlog.get_logger()
 
@@ -44,6 +45,9 @@ MAX_NOTIFIED_OBJECTS = 20_000
 
 CHUNK_SIZE = 500
 """Number of objects taken from a listing at once."""
+
+HEADER_CHECK_DELAY_S = 0.3
+"""Time in which a burst of raws is enqueued, before the check of their shared headers competes for the processor [s]."""
 
 N_THREADS = 16
 """Number of objects read in parallel. Reading the headers of one object takes up to twenty short requests."""
@@ -87,7 +91,11 @@ class WatchedBucket(Protocol):
 class BucketWatcher:
     """The state of one call of `BucketSource.arrivals`: queued objects, listings and retries. Bound to one event loop."""
 
-    def __init__(self, source: WatchedBucket, loop: asyncio.AbstractEventLoop) -> None:
+    def __init__(
+        self, source: WatchedBucket, loop: asyncio.AbstractEventLoop, shared_headers: SharedHeaders | None = None
+    ) -> None:
+        self._shared_headers = shared_headers
+        self._header_check: asyncio.Task[list[RawHeader]] | None = None
         self._source = source
         self._loop = loop
         self._pool = ThreadPoolExecutor(N_THREADS, thread_name_prefix="look")
@@ -156,9 +164,11 @@ class BucketWatcher:
             del self._retry_due_s[key]
             self._notified_objects.setdefault(key, ListedObject(key))
         self._start_inspections()
+        if self._header_check is None and self._shared_headers is not None and self._shared_headers.has_unchecked:
+            self._header_check = asyncio.create_task(_check_headers(self._shared_headers))
         wake = asyncio.ensure_future(self._wake.wait())
         futures: set[asyncio.Future[Any]] = {wake, *self._inspections}
-        futures |= {listing for listing in (self._listing_chunk, self._newest_listing) if listing is not None}
+        futures |= set(self._list_background_work())
         due_s = min(
             [
                 self._next_full_listing_s if self._listing_chunk is None and self._full_listing is None else math.inf,
@@ -174,6 +184,16 @@ class BucketWatcher:
         self._wake.clear()
         self._collect_listings()
         return self._collect_inspections()
+
+    def _list_background_work(self) -> list[asyncio.Future[Any]]:
+        return [work for work in (self._listing_chunk, self._newest_listing, self._header_check) if work is not None]
+
+    def take_corrected_headers(self) -> list[RawHeader]:
+        """Return the result of a check of shared headers that has ended."""
+        if self._header_check is None or not self._header_check.done():
+            return []
+        check, self._header_check = self._header_check, None
+        return check.result()
 
     def _list_next_chunk(self) -> list[ListedObject]:
         """Return the next `CHUNK_SIZE` new objects of the full listing, or fewer at its end. This runs in a thread."""
@@ -283,7 +303,11 @@ class BucketWatcher:
         """Stop the watcher; unfinished reads are dropped."""
         for future in self._inspections:
             future.cancel()
-        for listing in (self._listing_chunk, self._newest_listing):
-            if listing is not None:
-                listing.cancel()
+        for work in self._list_background_work():
+            work.cancel()
         self._pool.shutdown(wait=False, cancel_futures=True)
+
+
+async def _check_headers(shared_headers: SharedHeaders) -> list[RawHeader]:
+    await asyncio.sleep(HEADER_CHECK_DELAY_S)
+    return await asyncio.to_thread(shared_headers.check)

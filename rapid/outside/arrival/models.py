@@ -131,7 +131,14 @@ class RawQuarantined(_ArrivalMessage):
     quarantined_at: datetime = Field(description="Time at which the raw was quarantined [UTC].")
 
 
-Arrival = RawArrived | ExpectedSensors | RawQuarantined
+class HeaderCorrected(_ArrivalMessage):
+    """A raw that arrived with the header of its exposure was read after all, because the exposure's CCDs disagree."""
+
+    exposure_id: int
+    header: SkipValidation[RawHeader] = Field(exclude=True, repr=False)
+
+
+Arrival = RawArrived | ExpectedSensors | RawQuarantined | HeaderCorrected
 
 IsProcessedCheck = Callable[[RawVersion], bool]
 """Function that says whether this version of a raw has been processed and can be skipped. Thread-safe; never raises."""

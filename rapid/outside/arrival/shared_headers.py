@@ -1,10 +1,12 @@
 """Spare the head most headers of an exposure, because the key of a Rubin raw already names its exposure and CCD.
 
-One science raw of each raft is read, because a whole raft can have stale headers. While they agree, the others are given
-the same metadata. Whatever is unusual about an object or its exposure makes the head read it after all. The worker reads each header
-in any case, and fails the job of a raw that is damaged or is not what its name says.
+Once a few headers agree, the other science raws are given the same metadata, so that no job waits. One raw of each further
+raft is read afterwards, because a whole raft can have stale headers. Whatever is unusual about an object or its exposure
+makes the head read it after all. The worker reads each header in any case, and fails the job of a raw that is damaged or
+is not what its name says.
 """
 
+import contextlib
 import threading
 from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
@@ -14,8 +16,10 @@ from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
 from rapid.definitions.exposure.models import DETECTOR_VALUES
 from rapid.definitions.exposure.naming import parse_raw_name
+from rapid.errors import RapidError
 from rapid.outside.arrival.models import RawHeader, RawVersion
 from rapid.outside.arrival.range_reader import MIN_SIZE_FRACTION
+from rapid.stores.products.s3 import S3_ERRORS
 
 EXPOSURE_KEYS = frozenset(
     {
@@ -28,7 +32,10 @@ EXPOSURE_KEYS = frozenset(
 """Header keys that have one value for a whole exposure. Rules can route by them without the header of each CCD."""
 
 N_SAMPLES = 3
-"""Number of headers that must agree before any is shared. Single CCDs of real exposures have lacked the telescope's values."""
+"""Number of headers that must agree before any is shared, and of rafts before it is shared with another raft.
+
+Single CCDs of real exposures have lacked the telescope's values.
+"""
 
 SAMPLE_TIMEOUT_S = 0.5
 """Maximum time for which a raw waits for the samples [s], so that a slow object does not hold up its exposure."""
@@ -37,12 +44,24 @@ N_REMEMBERED_EXPOSURES = 40
 """Number of exposures whose samples are kept. A raw of an older exposure is read."""
 
 
+MAX_UNCHECKED_EXPOSURES = 200
+"""Number of exposures whose rafts wait to be checked. While an archive is read, more are not."""
+
+
+@dataclass(frozen=True)
+class _NamedRaw:
+    """A raw whose name tells its exposure and detector, with the function that reads its header."""
+
+    exposure_id: int | None
+    detector: Detector
+    size_bytes: int
+    read: Callable[[], RawHeader]
+
+
 @dataclass
 class _ExposureSample:
     """What is known about the science raws of one exposure in one folder."""
 
-    min_rafts: int
-    """Number of rafts that must agree."""
     sampled: list[str] = field(default_factory=list)
     """The raft of each raw that was read."""
     first: RawHeader | None = None
@@ -53,6 +72,10 @@ class _ExposureSample:
     """The ETag of each detector's raw, which shows when one is uploaded again."""
     reading: list[str] = field(default_factory=list)
     """The raft of each raw that is being read."""
+    unread: dict[int, _NamedRaw] = field(default_factory=dict)
+    """The raws that were given the shared header, by detector."""
+    checked: list[RawHeader] = field(default_factory=list)
+    """The headers of those that were read afterwards, and that the head has not seen."""
     is_disputed: bool = False
     """Whether all further headers must be read."""
 
@@ -65,10 +88,16 @@ class _ExposureSample:
         return not self.speaks_for(raft) and self._is_enough(self.sampled + self.reading, raft)
 
     def _is_enough(self, sampled_rafts: Collection[str], raft: str) -> bool:
-        has_quorum = len(sampled_rafts) >= N_SAMPLES and len(set(sampled_rafts)) >= self.min_rafts
-        # Raws arrive raft by raft. If they waited for their own raft's header, the rafts would be read one after another.
-        has_sample = raft in self.sampled or raft in self.reading
-        return has_quorum and has_sample and not self.is_disputed
+        if self.is_disputed or len(sampled_rafts) < N_SAMPLES:
+            return False
+        return raft in sampled_rafts or len(set(sampled_rafts)) >= N_SAMPLES
+
+    def take_next_to_check(self) -> _NamedRaw | None:
+        """Return an unread raw of a raft without a sample, or any unread raw if the samples disagree."""
+        for detector, raw in self.unread.items():
+            if self.is_disputed or raw.detector.raft not in self.sampled:
+                return self.unread.pop(detector)
+        return None
 
     def looks_complete(self, size_bytes: int) -> bool:
         """Return whether a raw has a whole number of FITS blocks, and is not much smaller than the complete ones."""
@@ -90,7 +119,7 @@ class SharedHeaders:
 
     def __init__(self, camera: Camera) -> None:
         self._camera = camera
-        self._min_rafts = min(len({camera.by_id[detector].raft for detector in camera.science_ids}), N_SAMPLES)
+        self._unchecked: LruCache[str, _ExposureSample] = LruCache(MAX_UNCHECKED_EXPOSURES)
         self._samples: LruCache[str, _ExposureSample] = LruCache(N_REMEMBERED_EXPOSURES)
         self._changed = threading.Condition()
 
@@ -105,29 +134,74 @@ class SharedHeaders:
         if not prefix.endswith(f"/{name.obs_id}"):
             return read()
 
+        raw = _NamedRaw(name.exposure_id, detector, version.size_bytes, read)
         with self._changed:
-            sample = self._samples.get(prefix) or _ExposureSample(self._min_rafts)
+            sample = self._samples.get(prefix) or _ExposureSample()
             self._samples[prefix] = sample
             if sample.etags.setdefault(detector.id, version.mtime_or_etag) != version.mtime_or_etag:
                 sample.is_disputed = True  # The exposure may have been taken again under the same name.
+                sample.unread.clear()
+                sample.checked.clear()
             self._changed.wait_for(lambda: not sample.is_awaiting_reads(detector.raft), SAMPLE_TIMEOUT_S)
             if sample.first and sample.speaks_for(detector.raft) and sample.looks_complete(version.size_bytes):
+                sample.unread[detector.id] = raw
+                self._unchecked[prefix] = sample
                 return _share_header(sample.first, version.uri, detector)
             sample.reading.append(detector.raft)
 
         try:
-            raw = read()
-            is_as_named = (raw.info.exposure_id, raw.info.detector) == (name.exposure_id, detector.id)
-            with self._changed:
-                if is_as_named and not raw.info.is_guider:
-                    sample.add(raw, detector.raft, version.size_bytes)
-                else:
-                    sample.is_disputed = True
-            return raw
+            return self._read_sample(sample, raw)
         finally:
             with self._changed:
                 sample.reading.remove(detector.raft)
+                if sample.is_disputed:
+                    self._unchecked[prefix] = sample
                 self._changed.notify_all()
+
+    @property
+    def has_unchecked(self) -> bool:
+        """Whether headers have been shared since the last `check`."""
+        return bool(self._unchecked)
+
+    def check(self) -> list[RawHeader]:
+        """Read a header of each raft that has only shared ones, in the newest such exposure.
+
+        If the rafts disagree, return the true headers of all raws that were given a shared one, so that they can vote.
+        """
+        with self._changed:
+            if not self._unchecked:
+                return []
+            sample = self._unchecked.pop(max(self._unchecked))
+
+        while True:
+            with self._changed:
+                raw = sample.take_next_to_check()
+            if raw is None:
+                break
+            with contextlib.suppress(RapidError, *S3_ERRORS):  # Its worker reports that, and the raft has other raws.
+                header = self._read_sample(sample, raw)
+                if _is_as_named(header, raw):
+                    sample.checked.append(header)
+
+        with self._changed:
+            if not sample.is_disputed:
+                return []
+            headers, sample.checked = sample.checked, []
+        return headers
+
+    def _read_sample(self, sample: _ExposureSample, raw: _NamedRaw) -> RawHeader:
+        header = raw.read()
+        with self._changed:
+            if _is_as_named(header, raw):
+                sample.add(header, raw.detector.raft, raw.size_bytes)
+            else:
+                sample.is_disputed = True
+        return header
+
+
+def _is_as_named(header: RawHeader, raw: _NamedRaw) -> bool:
+    info = header.info
+    return (info.exposure_id, info.detector) == (raw.exposure_id, raw.detector.id) and not info.is_guider
 
 
 def _list_exposure_values(raw: RawHeader) -> list[object]:

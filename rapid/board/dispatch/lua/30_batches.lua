@@ -159,6 +159,7 @@ redis.register_function('rapid_v1_post', function(keys, args)
     end
     if options.renews_info == 1 then
       redis.call('HSET', key, 'info', args[3])
+      request_regather(c, batch)
     end
   end
   local expected, raws = decode_detector_list(args[5]), cjson.decode(args[6])

@@ -69,34 +69,43 @@ def confirmed(uploads):
     return uploads
 
 
-def test_a_burst_of_raws_needs_one_header_of_each_raft(uploads, monkeypatch):
+def test_a_burst_of_raws_waits_for_three_rafts_and_the_others_are_read_afterwards(uploads, monkeypatch):
     monkeypatch.setattr("rapid.outside.arrival.shared_headers.SAMPLE_TIMEOUT_S", TIMEOUT_S)
     for name in NAMES[:N_SAMPLES]:
         uploads.add(name)
     with ThreadPoolExecutor(14) as pool:
         raws = list(pool.map(uploads.add, ALL_NAMES))
-    assert len(uploads.read_names) == 21
+    assert len(uploads.read_names) == N_SAMPLES
+    assert (uploads.headers.check(), len(uploads.read_names), uploads.headers.has_unchecked) == ([], 21, False)
     assert [raw.info.detector_name for raw in raws] == ALL_NAMES
     assert [raw.info.detector for raw in raws] == sorted(CAMERA.science_ids)
     assert {(raw.info.exposure_id, raw.header["PROGRAM"]) for raw in raws} == {(2026112000007, "BLOCK-365")}
 
 
 @pytest.mark.parametrize("names", [ALL_NAMES, ALL_NAMES[::-1], random.Random(1).sample(ALL_NAMES, 189)])
-def test_a_stale_raft_is_outvoted_and_reported_in_any_order(uploads, names):
-    cards_by_raft = {"R01": {"FILTER": "g_6"}}
-    info = HeaderVote(uploads.add(name, cards=cards_by_raft.get(name[:3])) for name in names).info
+@pytest.mark.parametrize("rafts", [["R01"], ["R01", "R02", "R03"]], ids=" ".join)
+def test_stale_rafts_are_outvoted_and_reported_in_any_order(uploads, names, rafts):
+    cards_by_raft = {raft: {"FILTER": "g_6"} for raft in rafts}
+    raws = [uploads.add(name, cards=cards_by_raft.get(name[:3])) for name in names]
+    info = HeaderVote([*raws, *uploads.headers.check()]).info
     assert info.physical_filter == "r_57"
     assert "disagree on the filter" in info.header_conflicts["filter"]
 
 
-def test_once_three_rafts_agree_no_raw_waits_for_the_header_of_its_own(confirmed):
-    meanwhile = []
-    stale = confirmed.add(
-        "R01_S00", cards={"FILTER": "g_6"}, before_reading=lambda: meanwhile.append(confirmed.add("R01_S01"))
-    )
-    assert confirmed.read_names == ["R01_S00"]
-    assert meanwhile[0].info.physical_filter == "r_57"
-    assert "filter" in HeaderVote([*meanwhile, stale]).info.header_conflicts
+def test_a_copy_that_was_not_read_has_no_vote(uploads):
+    stale = [uploads.add(name, cards={"FILTER": "g_6"}) for name in ALL_NAMES[:9]]
+    sound = [uploads.add(name) for name in ALL_NAMES[9:13]]
+    assert sum(raw.is_shared for raw in stale) == 6
+    assert HeaderVote([*stale, *sound]).info.physical_filter == "r_57"
+
+
+def test_a_raft_whose_first_raw_is_damaged_is_still_checked(confirmed):
+    def fail():
+        raise TruncatedRawError("cut short")
+
+    confirmed.add("R01_S00", before_reading=fail)
+    confirmed.add("R01_S01", cards={"FILTER": "g_6"})
+    assert [raw.info.physical_filter for raw in confirmed.headers.check()] == ["g_6"]
 
 
 def test_a_shared_header_has_no_value_of_another_ccd(confirmed):
