@@ -19,6 +19,7 @@ from payloads.row_strips import RowStrips
 from payloads.small_blocks import SmallBlocks
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.calib_conditions import CalibConditions
+from rapid.definitions.exposure.calib_trials import CalibTrials
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.documents import FrozenModel
 from rapid.errors import PayloadError
@@ -48,8 +49,8 @@ class CalibsWithAlternatives(Calibs, Protocol):
         """Return a provider that gives the next best calib in place of this one, or none."""
         ...
 
-    def find_contest(self, kind: str) -> "tuple[CalibPlane, CalibPlane] | None":
-        """Return a calib that awaits the decision of the sky, and the calib that it would replace; usually None."""
+    def list_candidates(self, kind: str) -> "list[CalibPlane]":
+        """Return the calib that applies unless the image prefers another, and those others; usually there are none."""
         ...
 
     def find_by_id(self, kind: str, calib_id: str) -> "CalibPlane | None":
@@ -120,6 +121,8 @@ class CalibPlane:
         Whether it was imported from a Butler repository. Such a flat is normalised over the whole focal plane.
     is_trusted
         Whether the observatory or a person has certified it. It is then applied even if it harms the image.
+    taken_at
+        The start of its newest exposure, or else of its validity [TAI].
     """
 
     calib_id: str
@@ -133,6 +136,7 @@ class CalibPlane:
     conditions: CalibConditions | None = field(default=None, kw_only=True)
     is_from_observatory: bool = field(default=False, kw_only=True)
     is_trusted: bool = field(default=False, kw_only=True)
+    taken_at: datetime | None = field(default=None, kw_only=True)
 
     @property
     def pixels(self) -> CalibPixels:
@@ -240,6 +244,8 @@ class Frame:
     files: dict[str, ProductFile] = field(default_factory=dict)
     applied: list[str] = field(default_factory=list)
     calib_ids: dict[str, str] = field(default_factory=dict)
+    calib_trials: CalibTrials = field(default_factory=CalibTrials, kw_only=True)
+    """The other calibs that ``isr`` has tried on the image."""
     calib_table: dict[str, dict[str, float]] | None = None
     """When a calib is built: its table by amp name. If None, the amps' metrics are used."""
     valid_from: datetime | None = field(default=None, kw_only=True)

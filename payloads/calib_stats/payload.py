@@ -85,7 +85,7 @@ class CalibrationStatistics:
             amp_metrics = metrics_by_amp[amp.name] = _amp_metrics(statistics, gain)
             image_type = frame.info.image_type
             # Without an overscan or a master bias, the mean includes the offset of the analogue-to-digital converter.
-            is_offset_removed = amp.has_overscan or "bias" in frame.applied
+            is_offset_removed = amp.has_overscan or "bias" in (*frame.applied, *frame.info.applied_calibs)
             if image_type is ImageType.BIAS:
                 error = statistics.standard_error if statistics else 0.0
                 amp_metrics["bias_mean_pull"] = (

@@ -252,7 +252,9 @@ def add_residuals(
             n_iterations=n_iterations,
         )
         # Without an overscan or a master bias, the corner's mean includes the offset of the analogue-to-digital converter.
-        is_offset_removed = amp.has_overscan or "bias" in frame.applied or residual is not None
+        is_offset_removed = (
+            amp.has_overscan or "bias" in (*frame.applied, *frame.info.applied_calibs) or residual is not None
+        )
         amp_metrics["amp_corner_e"] = corner.mean * gain if corner and is_offset_removed else None
         amp_metrics |= dict.fromkeys(
             name for name in RESIDUAL_METRICS if name.startswith("residual_") or name == "cr_noise_e"

@@ -41,6 +41,8 @@ PATCH_WEIGHT = 4.0
 MIN_DECISION_SIGMA = 3.0
 MIN_DECISIVE_FRACTION = 0.05
 """Fraction of the difference that the sky must show clearly for a decision."""
+MIN_SMOOTH_FRACTION = 0.5
+"""The same for the smooth part of flats. A moonlit sky can imitate it, and must not outvote dust that it is too dark to show."""
 
 
 class _Vote(NamedTuple):
@@ -67,10 +69,10 @@ class _Vote(NamedTuple):
         log_odds = (self.amplitude - 0.5) / (2.0 * self.error) ** 2
         return self.weight * math.tanh(log_odds / 2.0)
 
-    @property
-    def is_clear(self) -> bool:
-        """Whether it tells the two calibs apart."""
-        return min(abs(self.amplitude - 0.5), 0.5) > MIN_DECISION_SIGMA * self.error
+    def supports(self, *, is_better: bool) -> bool:
+        """Return whether it clearly says that the new calib is better, or that it is not."""
+        is_clear = min(abs(self.amplitude - 0.5), 0.5) > MIN_DECISION_SIGMA * self.error
+        return is_clear and (self.amplitude > 0.5) == is_better
 
 
 @dataclass(frozen=True)
@@ -145,9 +147,11 @@ class CalibDifference:
 
         unseen = max(self.level_rise - level_tolerance_e, 0.0) ** 2
         is_better = sum(vote.expected_gain for vote in votes) > unseen
-        support = sum(vote.weight for vote in votes if vote.is_clear and (vote.amplitude > 0.5) == is_better)
+        smooth_support, *fine_support = (vote.weight * vote.supports(is_better=is_better) for vote in votes)
         total = sum(vote.weight for vote in votes) + unseen
-        return is_better if support > MIN_DECISIVE_FRACTION * total else None
+        if self.is_relative and smooth_support < MIN_SMOOTH_FRACTION * total:
+            smooth_support = 0.0
+        return is_better if smooth_support + sum(fine_support) > MIN_DECISIVE_FRACTION * total else None
 
 
 def _measure_colour_levels(sample: Sample) -> Sample:

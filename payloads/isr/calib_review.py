@@ -1,11 +1,12 @@
-"""Let an image of the sky choose among its calibs before they are applied, and record its choice in the frame's metrics.
+"""Choose the calibs of one image of the sky. The choice holds for that image only, and changes no calib.
 
-It decides on the calibs that await the sky (`payloads.isr.calib_difference`), and it does without those that would make it
-worse (`payloads.isr.calib_check`).
+The candidates come from `rapid.stores.calibs.decide`. If a kind has several, the image compares them
+(`payloads.isr.calib_difference`). It then does without any calib that would make it worse (`payloads.isr.calib_check`).
 """
 
 from collections.abc import Callable
 from dataclasses import replace
+from typing import NamedTuple
 
 import numpy as np
 
@@ -14,15 +15,18 @@ from payloads.isr.calib_check import CalibProblem, find_calib_problems, is_less_
 from payloads.isr.calib_difference import CalibDifference
 from payloads.isr.inputs import IsrInputs
 from payloads.isr.pixel_sample import Sample, SampledCalibs, SampleGrid
-from payloads.plugin import CalibsWithAlternatives, Frame
+from payloads.plugin import CalibPlane, CalibsWithAlternatives, Frame
 from rapid.definitions.calib_admission import COMPARED_KINDS, find_level_tolerance_e
-from rapid.definitions.exposure.refused_calibs import (
-    CONFIRMED_METRIC,
-    CONTRADICTED_METRIC,
-    REFUSED_METRIC,
-    format_refused_calibs,
-    read_refused_calibs,
-)
+from rapid.definitions.exposure.calib_trials import REFUSED_METRIC, CalibTrials, format_reasons
+
+
+class _Preference(NamedTuple):
+    """An image has shown that one calib fits it better than another. The reason is a clause on the loser."""
+
+    kind: str
+    winner: CalibPlane
+    loser: CalibPlane
+    reason: str
 
 
 class CalibReview:
@@ -54,21 +58,39 @@ class CalibReview:
         if grid is None:
             return inputs
 
-        # A lamp in the closed dome would confirm the flats that it has lit.
-        if frame.info.can_see_sky is not False and not frame.info.purpose.is_experiment:
-            for kind in COMPARED_KINDS:
-                calibs = self._try_contender(calibs, kind, inputs)
-
         counts = self._read_counts(grid)
-        calibs = self._try_bias_of_dark(calibs, grid, counts)
+        refused: dict[str, str] = {}
         while True:
-            if calibs is not frame.calibs:
-                frame.calibs = calibs
+            chosen, preferences = self._choose(calibs, inputs, grid, counts)
+            if chosen is not frame.calibs:
+                frame.calibs = chosen
                 inputs = self._make_inputs(frame)
+
             problem = self._find_refusal(grid, counts, inputs)
             if problem is None:
+                self._record(calibs, preferences, refused)
                 return inputs
-            calibs = self._refuse(calibs, frame.calib_ids[problem.kind], f"it {problem.effect}")
+
+            calib_id = frame.calib_ids[problem.kind]
+            refused[calib_id] = f"it {problem.effect}"
+            calibs = calibs.without(calib_id, refused[calib_id])
+
+    def _choose(
+        self, calibs: CalibsWithAlternatives, inputs: IsrInputs, grid: SampleGrid, counts: Sample
+    ) -> tuple[CalibsWithAlternatives, list[_Preference]]:
+        """Return the calibs with the best candidate of each kind, and what has decided that."""
+        preferences = []
+        for kind in COMPARED_KINDS:
+            challengers = calibs.list_candidates(kind)[1:] if kind in self._frame.calib_ids else []
+            for challenger in challengers:
+                if preference := self._compare(calibs, kind, challenger, inputs):
+                    preferences.append(preference)
+                    calibs = calibs.with_choice(kind, preference.winner)
+
+        if preference := self._try_bias_of_dark(calibs, grid, counts):
+            preferences.append(preference)
+            calibs = calibs.with_choice("bias", preference.winner)
+        return calibs, preferences
 
     def _sample(self, grid: SampleGrid, inputs: IsrInputs) -> SampledCalibs:
         return SampledCalibs.of(grid, inputs, faulty_amps=self._faulty_amps)
@@ -76,54 +98,45 @@ class CalibReview:
     def _sample_with(self, grid: SampleGrid, calibs: CalibsWithAlternatives) -> SampledCalibs:
         return self._sample(grid, self._make_inputs(replace(self._frame, calibs=calibs)))
 
-    def _try_bias_of_dark(
-        self, calibs: CalibsWithAlternatives, grid: SampleGrid, counts: Sample
-    ) -> CalibsWithAlternatives:
-        """Return the calibs with the bias that the dark was made with, if that is clearly better. Only its noise cancels."""
+    def _try_bias_of_dark(self, calibs: CalibsWithAlternatives, grid: SampleGrid, counts: Sample) -> _Preference | None:
+        """Prefer the bias that the dark was made with, if that is clearly better. Only its noise cancels."""
         if not self._frame.calib_ids.keys() >= {"bias", "dark"}:
-            return calibs
+            return None
         bias, dark = calibs.get("bias"), calibs.get("dark")
         if bias is None or dark is None or bias.is_trusted or dark.calib_ids.get("bias") in {None, bias.calib_id}:
-            return calibs
+            return None
         if (own_bias := calibs.find_by_id("bias", dark.calib_ids["bias"])) is None:
-            return calibs
+            return None
 
         paired = calibs.with_choice("bias", own_bias)
         images = (self._sample_with(grid, choice).calibrate(counts) for choice in (paired, calibs))
         if not is_less_noisy(grid, *images):
-            return calibs
-        return self._refuse(
-            paired, bias.calib_id, f"the dark was made with {own_bias.calib_id}, whose noise it cancels"
+            return None
+        return _Preference(
+            "bias", own_bias, bias, f"the dark was made with {own_bias.calib_id}, whose noise it cancels"
         )
 
-    def _try_contender(self, calibs: CalibsWithAlternatives, kind: str, inputs: IsrInputs) -> CalibsWithAlternatives:
-        """Return the calibs with the better one of a calib that awaits the sky and its predecessor, if the image tells."""
-        frame = self._frame
-        if kind not in frame.calib_ids or (contest := calibs.find_contest(kind)) is None:
-            return calibs
+    def _compare(
+        self, calibs: CalibsWithAlternatives, kind: str, challenger: CalibPlane, inputs: IsrInputs
+    ) -> _Preference | None:
+        """Compare a candidate with the best one so far; return None if the image cannot tell."""
         grid = SampleGrid.of(inputs.layout, max_cells=calib_difference.MAX_CELLS)
-        if grid is None:
-            return calibs
+        if grid is None or (holder := calibs.get(kind)) is None:
+            return None
+        older, newer = (holder, challenger) if _is_newer(challenger, holder) else (challenger, holder)
+        old, new = (self._sample_with(grid, calibs.with_choice(kind, calib)) for calib in (older, newer))
 
-        with_new, with_old = (calibs.with_choice(kind, calib) for calib in contest)
-        new, old = self._sample_with(grid, with_new), self._sample_with(grid, with_old)
+        noise_e = float(np.sqrt(inputs.noise_variance.mean()))
         tolerance_e = find_level_tolerance_e(
-            kind, noise_e=float(np.sqrt(inputs.noise_variance.mean())), has_overscan=frame.detector.amps[0].has_overscan
+            kind, noise_e=noise_e, has_overscan=self._frame.detector.amps[0].has_overscan
         )
         difference = CalibDifference.between(grid, kind, new=new, old=old)
-        is_better = difference.is_shown_by(old.calibrate(self._read_counts(grid)), level_tolerance_e=tolerance_e)
-        if is_better is None:
-            return calibs
+        is_newer_better = difference.is_shown_by(old.calibrate(self._read_counts(grid)), level_tolerance_e=tolerance_e)
+        if is_newer_better is None:
+            return None
 
-        new_id, old_id = (calib.calib_id for calib in contest)
-        if is_better:
-            self._record(CONFIRMED_METRIC, new_id, f"it fits the sky better than {old_id}")
-            return with_new
-        reason = f"it fits the sky less well than {old_id}"
-        self._record(CONTRADICTED_METRIC, new_id, reason)
-        if frame.calib_ids[kind] == new_id:
-            return self._refuse(with_old, new_id, reason)
-        return calibs
+        winner, loser = (newer, older) if is_newer_better else (older, newer)
+        return _Preference(kind, winner, loser, f"it fits the sky less well than {winner.calib_id}")
 
     def _find_refusal(self, grid: SampleGrid, counts: Sample, inputs: IsrInputs) -> CalibProblem | None:
         """Return the first problem for which a calib is left out. Report it, or else the first harm that remains."""
@@ -149,10 +162,35 @@ class CalibReview:
         self._frame.metrics.setdefault("calib_problem", sentence)
         self._frame.metrics.setdefault("calib_problem_kind", problem.kind)
 
-    def _refuse(self, calibs: CalibsWithAlternatives, calib_id: str, reason: str) -> CalibsWithAlternatives:
-        self._record(REFUSED_METRIC, calib_id, reason)
-        return calibs.without(calib_id, reason)
+    def _record(self, offered: CalibsWithAlternatives, preferences: list[_Preference], refused: dict[str, str]) -> None:
+        """Record the choice in the frame, and describe it in its metrics."""
+        frame = self._frame
+        candidates = {}
+        for kind in frame.calib_ids.keys() & set(COMPARED_KINDS):
+            calib_ids = [calib.calib_id for calib in offered.list_candidates(kind)]
+            if calib_ids != [frame.calib_ids[kind]]:
+                candidates[kind] = calib_ids
+        outvoted = {one.loser.calib_id: one.reason for one in preferences}
+        frame.calib_trials = CalibTrials(candidates=candidates, refused=refused, outvoted=outvoted)
 
-    def _record(self, metric: str, calib_id: str, reason: str) -> None:
-        metrics = self._frame.metrics
-        metrics[metric] = format_refused_calibs(read_refused_calibs(metrics, metric) | {calib_id: reason})
+        confirmed, contradicted, passed_over = {}, {}, {}
+        for kind, winner, loser, reason in preferences:
+            if loser is offered.get(kind):
+                passed_over[loser.calib_id] = reason
+            if winner.calib_id not in candidates.get(kind, ()):
+                continue  # The bias of the dark says nothing against the other one.
+            if _is_newer(winner, loser):
+                confirmed[winner.calib_id] = f"it fits the sky better than {loser.calib_id}"
+            else:
+                contradicted[loser.calib_id] = reason
+
+        lists = {
+            "calibs_confirmed": confirmed,
+            "calibs_contradicted": contradicted,
+            REFUSED_METRIC: passed_over | refused,
+        }
+        frame.metrics.update({name: format_reasons(reasons) for name, reasons in lists.items() if reasons})
+
+
+def _is_newer(calib: CalibPlane, other: CalibPlane) -> bool:
+    return calib.taken_at is not None and other.taken_at is not None and calib.taken_at > other.taken_at

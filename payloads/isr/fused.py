@@ -157,7 +157,7 @@ def measure_overscans(readout: Readout, inputs: IsrInputs, planes: IsrPlanes) ->
         )
         fix_trailed_levels(planes.serial_levels, trail_excess)
     else:
-        planes.serial_levels[...] = 0.0
+        planes.serial_levels[...] = inputs.pedestal_adu
         planes.overscan_noise[...] = np.nan
     with_parallel = inputs.parallel_overscan and layout.parallel_rows is not None
     planes.parallel_levels[...] = _measure_parallel(readout, inputs, planes.serial_levels) if with_parallel else 0.0

@@ -5,7 +5,7 @@ numpy) and `payloads.isr.kernels` (fast and compiled) use only these.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from itertools import combinations
 from typing import TYPE_CHECKING, Any
 
@@ -172,6 +172,8 @@ class IsrInputs:
     suspect: NDArray[np.float32]
     adc_max: int = 262143
     serial_overscan: bool = True
+    pedestal_adu: float = field(default=0.0, kw_only=True)
+    """The zero level of an image without a serial overscan."""
     parallel_overscan: bool = True
     crosstalk: NDArray[np.float32] | None = None
     quadratic_crosstalk: NDArray[np.float32] | None = None

@@ -359,7 +359,7 @@ def run_steps(stack: NDArray[Any], inputs: IsrInputs) -> IsrPlanes:
     rows, columns = imaging_box.slices
     shape = (layout.height, layout.width)
     # Serial overscan [ADU].
-    levels = np.zeros((n_amps, raw_height), dtype=np.float32)
+    levels = np.full((n_amps, raw_height), inputs.pedestal_adu, dtype=np.float32)
     noise = np.full(n_amps, np.nan)
     if inputs.serial_overscan and layout.serial_columns is not None:
         levels = serial_levels(stack, layout.serial_columns)

@@ -20,7 +20,7 @@ ACTION_BY_VARIANT = {
     "unlit": "Check the lamp, the shutter and the covers, then repeat the exposure.",
     "saturated": "Repeat the flat with a shorter exposure time.",
     "warning": "",
-    "unconfirmed": "The earlier calib stays in use until the sky or a second series confirms the change. "
+    "unconfirmed": "Each exposure of the sky compares it with the earlier calib. "
     "If the camera has not changed, look for the cause and repeat the series.",
 }
 

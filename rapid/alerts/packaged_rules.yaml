@@ -65,7 +65,7 @@
 
 - name: unconfirmed_calib
   description: >-
-    It fires when a new master is unlike the calib in use, so that the sky, a second series or a person must confirm it.
+    It fires when a new master is unlike the calib in use, so that each exposure of the sky must compare the two.
     If exposures of its series have failed, their alert says so instead.
   formula: n_unconfirmed_calibs
   image_types: [bias, dark, flat]

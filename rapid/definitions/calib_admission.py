@@ -27,13 +27,13 @@ class Standing(StrEnum):
     """It is sound, but its rival is better. It is used only for exposures that cannot get its rival."""
 
     UNCONFIRMED = "unconfirmed"
-    """It disagrees with its rival, which stays in use until the sky, a second series or a person decides."""
+    """It disagrees with its rival. Each sky compares them; one that cannot tell gets a new flat, but an old bias or dark."""
 
     PROVISIONAL = "provisional"
     """It disagrees with its rival, but is more likely right. It is used unless the sky contradicts it."""
 
     DECIDED = "decided"
-    """The sky or a person has set its state."""
+    """A person has set its state, or in version 0.6.0 the sky."""
 
     @property
     def awaits_sky(self) -> bool:
@@ -52,6 +52,9 @@ class Admission(Model):
         default="", description="A sentence on the errors that it, its rival and no calib leave in an exposure."
     )
     reason: str = Field(default="", description="A sentence on why it did not simply replace its rival.")
+    series_scatter: float | None = Field(
+        default=None, description="The scatter of its exposures' patterns, with which it can be compared again."
+    )
 
 
 def find_level_tolerance_e(kind: str, *, noise_e: float, has_overscan: bool) -> float:

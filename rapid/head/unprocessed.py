@@ -7,7 +7,6 @@ from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.refused_calibs import read_refused_calibs
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.head.calibs.planner import BuildPlanner, make_build_key
 from rapid.stores.calibs.chooser import CalibChooser
@@ -66,7 +65,7 @@ def _list_unbuilt_masters(results: ResultsStore, camera: Camera, summaries: list
 def _list_late_masters(results: ResultsStore, summary: ExposureSummary) -> list[str]:
     chooser, kinds = CalibChooser(results), []
     for result in results.results_of(summary)[:1]:
-        refused = read_refused_calibs(result.metrics)
+        refused = result.calib_trials.refused
         for kind in COMPARED_KINDS:
             record = chooser.choose(summary.camera, result.detector, summary.metadata, kind, refused=refused)
             is_newer = record and result.finished_at and record.created_at > result.finished_at

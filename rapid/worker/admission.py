@@ -1,7 +1,7 @@
-"""Decide whether a new master replaces the calib in use. This is the same for every camera, and for requested builds.
+"""Compare each master with those that were taken before it, so that its standing does not depend on the order of builds.
 
-`payloads.combine.comparison` measures, `rapid.stores.calibs.decide` acts on the outcome, and
-`rapid.stores.calibs.standing` records later decisions.
+`payloads.combine.comparison` measures. `rapid.stores.calibs.decide` reads the standings, so that an exposure with undisputed
+calibs need not compare their pixels again. Nothing else sets a standing, except a person.
 """
 
 from dataclasses import replace
@@ -9,13 +9,12 @@ from functools import cached_property
 
 import structlog
 
-from payloads.combine.comparison import Comparison, MasterComparer
+from payloads.combine.comparison import SERIES_SCATTER_METRIC, Comparison, MasterComparer
+from payloads.measured import as_finite_float
 from payloads.plugin import CalibPlane, Frame
 from rapid.definitions.calib_admission import COMPARED_KINDS, Admission, Standing
-from rapid.definitions.exposure.models import ImageType
 from rapid.errors import NotFoundError, PayloadError, StoreError
 from rapid.stores.calibs.chooser import CalibChooser
-from rapid.stores.calibs.standing import confirm_by_series
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.models import CalibRecord, CalibState
 from rapid.stores.results.store import ResultsStore
@@ -24,9 +23,18 @@ log = structlog.get_logger()
 
 
 class MasterAdmission:
-    """The admission of the master of one build."""
+    """The admission of one master, whose newest input is the frame."""
 
-    def __init__(self, store: CalibStore, results: ResultsStore, frame: Frame, kind: str, master: CalibPlane) -> None:
+    def __init__(
+        self,
+        store: CalibStore,
+        results: ResultsStore,
+        frame: Frame,
+        kind: str,
+        master: CalibPlane,
+        *,
+        is_requested: bool,
+    ) -> None:
         if kind == "dark" and master.conditions is not None:  # The newest dark may be the shortest of its series.
             frame = replace(frame, info=frame.info.model_copy(update={"dark_time_s": master.conditions.dark_time_s}))
         self._store = store
@@ -35,12 +43,40 @@ class MasterAdmission:
         self._kind = kind
         self._master = master
         self._inputs = frozenset(master.inputs)
+        self._is_requested = is_requested
 
-        sky = frame.info.model_copy(update={"image_type": ImageType.SCIENCE})
-        self._rivals = CalibChooser(results).find_rivals(sky.camera, sky.detector, sky, kind)
+        chooser = CalibChooser(results)
+        self._nearby = chooser.list_nearby(frame.info, kind)
+        self._rivals = chooser.find_rivals(frame.info, kind, list(filter(self._may_be_rival, self._nearby)))
+
+    def _may_be_rival(self, record: CalibRecord) -> bool:
+        if record.is_from_observatory or self._kind not in COMPARED_KINDS:
+            return record.calib_id != self._master.calib_id
+        begin = self._frame.info.begin
+        return self._inputs.isdisjoint(record.inputs) and (begin is None or record.moment <= begin)
 
     def decide(self) -> Admission | None:
         """Return the decision; None for a calib that only its verification can judge."""
+        admission = self._compare_with_rivals()
+        if requested := self._find_requested():
+            admission = Admission(
+                standing=Standing.SPARE,
+                rival_id=requested.calib_id,
+                comparison=admission.comparison if admission else "",
+                reason=f"{requested.calib_id} was requested for this series, and takes its place.",
+            )
+        if admission is None or self._kind not in COMPARED_KINDS:
+            return admission
+        scatter = as_finite_float(self._frame.metrics.get(SERIES_SCATTER_METRIC)) or 0.0
+        return admission.model_copy(update={"series_scatter": scatter})
+
+    def _find_requested(self) -> CalibRecord | None:
+        """Return a master that somebody has requested from the series of an automatic one."""
+        of_series = (record for record in self._nearby if not self._inputs.isdisjoint(record.inputs))
+        requested = (record for record in of_series if record.is_requested and record.standing is not Standing.SPARE)
+        return None if self._is_requested else next(requested, None)
+
+    def _compare_with_rivals(self) -> Admission | None:
         if self._kind == "defects":
             return self._decide_on_defects()
         if self._comparer is None:
@@ -50,11 +86,6 @@ class MasterAdmission:
         comparison = self._compare(rival) if rival else None
         if rival is None or comparison is None:
             return Admission(standing=Standing.ADMITTED, comparison=self._comparer.compare(None).sentence)
-
-        if self._is_new_version_of(rival, comparison):
-            comparison = self._comparer.compare(None)  # The rival shares its noise, and would seem to have no error.
-            is_provisional = rival.standing is Standing.PROVISIONAL
-            return _make_admission(Standing.PROVISIONAL if is_provisional else Standing.ADMITTED, rival, comparison)
 
         stays_in_use = rival.is_from_observatory and not self._frame.camera.replace_imported_calibs
         if comparison.is_worse and self._can_yield_to(rival) and not stays_in_use:
@@ -84,18 +115,11 @@ class MasterAdmission:
             return True
         return conditions.key(self._kind) == rival.conditions.key(self._kind)
 
-    def _is_new_version_of(self, rival: CalibRecord, comparison: Comparison) -> bool:
-        """Return whether the rival's series was built again. Added exposures must not change it."""
-        if self._inputs.issubset(rival.inputs):
-            return True
-        return not (self._inputs.isdisjoint(rival.inputs) or comparison.change)
-
     def _decide_on_change(self, rival: CalibRecord, comparison: Comparison) -> Admission:
         for witness in self._rivals.witnesses:
-            agreement = self._compare(witness) if self._inputs.isdisjoint(witness.inputs) else None
+            agreement = self._compare(witness)
             if agreement is None or agreement.change:
                 continue
-            confirm_by_series(self._results, witness, self._frame.info.exposure_id)
             if agreement.is_worse and self._can_yield_to(witness):
                 return _make_spare(witness, agreement)
             reason = f"It agrees with {witness.calib_id}, which is from another series."

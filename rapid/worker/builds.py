@@ -150,7 +150,7 @@ def run_build(
             checksums[str(exposure_id)] = runner.compute_checksum(raw)
 
         input_frame, info = make_frame(raw, camera=camera, calibs=calibs)
-        _check_readout_mode(info, newest=prepared.info)
+        _check_is_alike(info, newest=prepared.info)
         input_frame.excluded_amps = get_excluded_amps(info)
         return input_frame
 
@@ -165,10 +165,12 @@ def run_build(
     return run
 
 
-def _check_readout_mode(info: ExposureInfo, *, newest: ExposureInfo) -> None:
+def _check_is_alike(info: ExposureInfo, *, newest: ExposureInfo) -> None:
     if info.readout_mode != newest.readout_mode:
         mode, newest_mode = (one.readout_mode or "the default" for one in (info, newest))
         raise PayloadError(f"exposure {info.exposure_id} has the readout mode {mode}, the newest one {newest_mode}")
+    if info.applied_calibs != newest.applied_calibs:
+        raise PayloadError(f"exposure {info.exposure_id} and the newest one were not calibrated alike (CALSTAT)")
 
 
 def _describe_inputs(run: PipelineRun, inputs: BuildInputs) -> DetectorResult:

@@ -29,7 +29,7 @@ from payloads.kernel import watch_compilations
 from rapid.base.runtime.descendants import end_new_descendants
 from rapid.base.runtime.line_process import open_reply_pipe
 from rapid.base.runtime.scratch import prefer_scratch_folder
-from rapid.board.dispatch.models import PROMPT, Job
+from rapid.board.dispatch.models import Job
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import Pipeline
@@ -40,7 +40,6 @@ from rapid.errors import (
     PayloadError,
     RapidError,
 )
-from rapid.stores.calibs.standing import record_sky_decisions
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
 from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.engine import limit_postgresql_waits
@@ -108,8 +107,6 @@ class ChildWorker:
             self.verifier.verify_exposure(run, pipeline)
         else:
             release_spare_file()  # The calibrations have ended.
-        if job.batch.run == PROMPT:
-            record_sky_decisions(self.results, run.result)
         return ChildReply(result=run.result)
 
     def _warm_up(self, settings: ChildSettings) -> None:

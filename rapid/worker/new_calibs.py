@@ -14,11 +14,11 @@ from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.errors import ConfigurationError, PayloadError
-from rapid.stores.calibs.standing import give_way_to_requested
 from rapid.stores.calibs.store import BuildOutcome, CalibStore
 from rapid.stores.results.models import POLICY, CalibRecord
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.admission import MasterAdmission
+from rapid.worker.later_masters import admit_from
 from rapid.worker.run import ExcludedAmpsLookup, PipelineRun, RawInput
 from rapid.worker.verify import CalibVerifier
 
@@ -56,12 +56,15 @@ class CalibRegistrar:
             )
 
         table = _make_table(frame, kind)
+        is_requested = run.result.run != PROMPT
         admission = None
         if verification is not None and verification.is_success:
             master = CalibPlane(
                 "candidate", calib.image, calib.variance, table, tuple(inputs), conditions=frame.calib_conditions
             )
-            admission = MasterAdmission(self._store, self._results, frame, kind, master).decide()
+            admission = MasterAdmission(
+                self._store, self._results, frame, kind, master, is_requested=is_requested
+            ).decide()
 
         record = self._store.certify(
             kind=kind,
@@ -77,9 +80,11 @@ class CalibRegistrar:
             provenance=run.result.provenance,
             verified=verification,
             conditions=frame.calib_conditions,
-            build=BuildOutcome(admission, info.begin, run.result.exposure, is_requested=run.result.run != PROMPT),
+            build=BuildOutcome(admission, info.begin, run.result.exposure, is_requested=is_requested),
         )
-        give_way_to_requested(self._results, record, day_obs=info.day_obs)
+        if record.is_sound:
+            admit_from(record, frame, self._store, self._results)
+            record = self._results.calib(record.camera, record.calib_id)
 
         run.result.metrics.update(calib_id=record.calib_id, calib_state=record.state.value)
         if record.standing is Standing.UNCONFIRMED:

@@ -311,6 +311,7 @@ class PipelineRunner:
             metrics={name: _to_json_scalar(value) for name, value in frame.metrics.items()},
             amps={amp: {name: _to_json_scalar(v) for name, v in values.items()} for amp, values in frame.amps.items()},
             areas=frame.areas,
+            calib_trials=frame.calib_trials,
             timings={name: round(value, 6) for name, value in timings.items()},
             resources={
                 **read_memory_mb(),

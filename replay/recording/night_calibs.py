@@ -9,7 +9,6 @@ from itertools import chain
 
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
-from rapid.definitions.exposure.refused_calibs import read_refused_calibs
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.store import name_built_calib
 from rapid.errors import NotFoundError
@@ -64,7 +63,7 @@ class NightCalibs:
 
     def _read_jobs(self, exposure: int) -> None:
         for result in self._planner.results.results(exposure, camera=self._planner.camera.name):
-            calib_ids = frozenset({*result.provenance.calibs.values(), *read_refused_calibs(result.metrics)})
+            calib_ids = frozenset({*result.provenance.calibs.values(), *result.calib_trials.calib_ids})
             self._used_ids |= calib_ids
             if result.run == PROMPT and result.finished_at and not result.is_build:
                 started_at = as_utc(result.finished_at) - timedelta(seconds=result.timings.get("total_s", 0.0))

@@ -24,6 +24,8 @@ class JudgedFolder:
     data: Path
     exposures: dict[str, JudgedExposure] = field(default_factory=dict)
     notes: list[str] = field(default_factory=list)
+    flats: list[str] = field(default_factory=list)
+    """The notes that say which flat each night has got."""
 
     def reasons(self, name: str, kind: str) -> list[str | None]:
         """Return for each calib of a kind the code of the reason why an exposure lacks it; None if it has it."""
@@ -48,7 +50,10 @@ def judge_folder(raws: Path, data: Path) -> JudgedFolder:
     def add(exposure: JudgedExposure) -> None:
         judged.exposures[exposure.files[0].stem] = exposure
 
-    callbacks = ResultCallbacks(add, problems.append, lambda: None, judged.notes.append)
+    def add_note(note: str) -> None:
+        (judged.flats if note.startswith("On 2") else judged.notes).append(note)
+
+    callbacks = ResultCallbacks(add, problems.append, lambda: None, add_note)
     settings = make_settings(inherit_from_running_system=False)
     asyncio.run(judge_exposures(files.exposures, settings, callbacks, folder=data, n_workers=1))
     assert not problems, problems

@@ -61,7 +61,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         has_pixel_scale=camera.has_pixel_scale,
         field_arcsec=min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm,
         has_hexapod=camera.has_hexapod,
-        corrections=None if provenance is None else tuple(sorted(provenance.calibs)),
+        corrections=None if provenance is None else tuple(sorted({*provenance.calibs, *header.applied_calibs})),
         calib_problem=next((str(text) for row in rows if (text := row.metrics.get("calib_problem"))), None),
         limits={name: limit for name in LimitedQuantity if (limit := as_finite_float(limits.get(name))) is not None},
         header_conflicts={conflict.code: conflict.message for conflict in header.header_conflicts},

@@ -60,6 +60,12 @@ class CalibConditions(Model):
             is_imported=exposure.is_master,
         )
 
+    def to_exposure_values(self) -> dict[str, object]:
+        """Return the fields of an `ExposureInfo` that has these conditions."""
+        names = "physical_filter", "readout_mode", "row_order", "dark_time_s", "telescope", "optics"
+        renamed = {"sensor_temperature_c": self.temperature_c, "rotator_position_deg": self.rotator_deg}
+        return {name: getattr(self, name) for name in names} | renamed | {"is_master": self.is_imported}
+
     def key(self, kind: str) -> str:
         """Return the key of the series to which a calib belongs. Each dark of a library has its own series.
 

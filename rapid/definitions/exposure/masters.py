@@ -13,7 +13,7 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.readout_keys import read_readout
 
 BIAS_ALREADY_SUBTRACTED = "bias_already_subtracted"
-"""The entry in the applied corrections of a master that says that the other program has subtracted the bias."""
+"""The entry in the applied corrections that says that another program has subtracted the bias."""
 
 _TYPE_NAMES = ((ImageType.DARK, "dark"), (ImageType.FLAT, "flat"), (ImageType.BIAS, "bias|zero|offset"))
 """The words by which file names give an image type. Darks come first, because a "flat dark" is a dark."""

@@ -182,6 +182,9 @@ class ExposureInfo(FrozenModel):
     declared_purpose: Purpose | None = Field(
         default=None, description="The purpose that the camera's definition gives it."
     )
+    applied_calibs: tuple[str, ...] = Field(
+        default=(), description="The kinds of calib that it no longer needs, according to CALSTAT or a similar key."
+    )
     other_pointings_deg: tuple[tuple[float, float], ...] = Field(
         default=(), exclude=True, description="Other positions in the header, in case the first is stale; never stored."
     )

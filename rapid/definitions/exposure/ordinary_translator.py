@@ -8,6 +8,7 @@ from rapid.definitions.exposure.common_keys import BIAS_NAME
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.header_words import NO_TARGET, parse_image_type
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.exposure.processed_files import list_applied_calibs
 from rapid.definitions.exposure.raw_wcs import angle_from_wcs, read_wcs
 from rapid.definitions.exposure.readout_keys import (
     read_readout,
@@ -68,11 +69,12 @@ class OrdinaryTranslator(Translator):
         return {"ra_deg": ra_deg, "dec_deg": dec_deg, "wcs": wcs, "rotator_angle_deg": _read_angle_deg(observation)}
 
     def describe_equipment(self, values: HeaderValues) -> Fields:
-        """Return the telescope, and the state of the sensor and the rotator."""
+        """Return the telescope, the state of the sensor and the rotator, and what the camera's program has applied."""
         return {
             "sensor_temperature_c": sensor_temperature_c(values),
             "row_order": read_row_order(values),
             "rotator_position_deg": read_rotator_position_deg(values),
+            "applied_calibs": list_applied_calibs(values),
             "telescope": values.text("TELESCOP"),
         }
 

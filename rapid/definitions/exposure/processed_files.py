@@ -25,7 +25,10 @@ MAX_STACKED = 100_000
 """Maximum number of exposures in a stack. A higher count is an error."""
 
 _BIAS_KEYS = ("ZEROCOR", "BIASCOR", "BIASCORR", "SUBBIAS", "SUBTRACT_BIAS")
-_STEP_NOT_APPLIED_VALUES = {"RAW", "OMIT", "PERFORM", "NO", "F", "0"}
+_DARK_KEYS = ("DARKCOR", "DARKCORR", "SUBDARK", "SUBTRACT_DARK")
+_FLAT_KEYS = ("FLATCOR", "FLATCORR", "FLAT_CORRECT")
+_STEP_NOT_APPLIED_VALUES = {"RAW", "OMIT", "PERFORM", "NO", "F", "0", "N", "FALSE", "NONE", "SKIPPED"}
+_CALSTAT = re.compile(r"[BDFM]+")
 
 
 class ProductRule(FrozenModel):
@@ -167,10 +170,31 @@ def is_bias_subtracted(values: HeaderValues) -> bool:
     >>> [is_bias_subtracted(HeaderValues(keys)) for keys in ({"SUBBIAS": "ccd=..."}, {"CALSTAT": "BM"}, {"CALSTAT": "M"})]
     [True, True, False]
     """
-    is_applied = (
-        (values.text(key) or "NO").upper() not in _STEP_NOT_APPLIED_VALUES or values.is_set(key) for key in _BIAS_KEYS
-    )
-    return "B" in (values.text("CALSTAT") or "") or any(is_applied)
+    return _is_step_applied(values, "B", _BIAS_KEYS)
+
+
+def list_applied_calibs(values: HeaderValues) -> tuple[str, ...]:
+    """Return the kinds of calib that a header says its image no longer needs.
+
+    A dark takes the bias with it, and nothing can be subtracted after a flat.
+
+    Examples
+    --------
+    >>> [list_applied_calibs(HeaderValues({"CALSTAT": text})) for text in ("B", "D", "BDF", "UNCALIBRATED")]
+    [('bias',), ('bias', 'dark'), ('bias', 'dark', 'flat'), ()]
+    """
+    if _is_step_applied(values, "F", _FLAT_KEYS):
+        return "bias", "dark", "flat"
+    if _is_step_applied(values, "D", _DARK_KEYS):
+        return "bias", "dark"
+    return ("bias",) if is_bias_subtracted(values) else ()
+
+
+def _is_step_applied(values: HeaderValues, letter: str, keys: tuple[str, ...]) -> bool:
+    status = (values.text("CALSTAT") or "").upper().replace(" ", "")
+    if _CALSTAT.fullmatch(status) and letter in status:
+        return True
+    return any((values.text(key) or "NO").upper() not in _STEP_NOT_APPLIED_VALUES or values.is_set(key) for key in keys)
 
 
 def count_processing_indications(header: Mapping[str, Any], uri: str) -> int:

@@ -152,6 +152,12 @@ class StoredMetadata:
         return self.info.get("is_master") is True
 
     @property
+    def applied_calibs(self) -> tuple[str, ...]:
+        """The kinds of calib that it no longer needs."""
+        kinds = self.info.get("applied_calibs")
+        return tuple(map(str, kinds)) if isinstance(kinds, list | tuple) else ()
+
+    @property
     def is_moving_target(self) -> bool:
         """Whether the header declares non-sidereal tracking."""
         return self.info.get("is_moving_target") is True

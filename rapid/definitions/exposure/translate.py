@@ -159,7 +159,7 @@ def _apply_origin(header: Mapping[str, Any], path: str, camera: Camera) -> tuple
     has_target = not NO_TARGET.fullmatch(target) and len(target) > len("flat") and target.lower() in file_name.lower()
     if master_type := find_master_type(image_type, file_name, has_target=has_target):
         guess = "Its name makes it a master calibration. If it is a single exposure, rename it."
-        return as_master_header(header, master_type, camera), {"is_master": True} | (
+        return as_master_header(header, master_type, camera), {"is_master": True, "applied_calibs": ()} | (
             {"assumption": guess} if origin.is_guess else {}
         )
     changes: dict[str, Any] = {"n_stacked": origin.n_stacked or 1, "assumption": _STACK_ASSUMPTION}

@@ -20,7 +20,7 @@ from rapid.head.calibs.decide import CalibSequence
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.exclusions.store import ExclusionStore
-from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult, DetectorState, ExposureSummary
+from rapid.stores.results.models import CalibRecord, DetectorResult, DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 NO_USABLE_INPUT = "no usable input"
@@ -151,7 +151,7 @@ def find_late_calibs(results: ResultsStore, camera: Camera, key: BatchKey) -> di
 
 def _supersedes(chosen: CalibRecord, applied: CalibRecord) -> bool:
     """Return whether a calib is chosen because it fits better than the applied one, and not because that one is bad."""
-    if chosen.conditions is not None and applied.state is CalibState.CERTIFIED:
+    if chosen.conditions is not None and applied.is_sound:
         return True
     return applied.valid_from < chosen.valid_from
 
@@ -165,6 +165,8 @@ def find_blocking_reason(results: ResultsStore, camera: Camera, sequence: CalibS
     if sequence.kind != "flat" or sequence.is_master or all(amp.has_overscan for amp in camera.detectors[0].amps):
         return None
     metadata, chooser = _read_metadata(results, camera.name, sequence.exposure_ids[-1]), CalibChooser(results)
+    if "bias" in metadata.applied_calibs:
+        return None
     for detector in camera.detectors:
         bias, dark = (chooser.choose(camera.name, detector.id, metadata, kind) for kind in ("bias", "dark"))
         if bias is not None or (dark is not None and dark.conditions is not None and dark.conditions.includes_bias):

@@ -7,7 +7,6 @@ calibs exist, its jobs run again as backlog, and a new summary follows.
 
 import asyncio
 from collections.abc import Iterable, Sequence
-from datetime import timedelta
 
 import structlog
 
@@ -19,14 +18,13 @@ from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import is_on_sky
-from rapid.definitions.exposure.refused_calibs import read_refused_calibs
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline_kinds import JobKind
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
 from rapid.outside.arrival.inspect_file import read_stat_signature
 from rapid.stores.calibs.chooser import CalibChooser
-from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult, DetectorState
+from rapid.stores.results.models import DetectorState
 
 log = structlog.get_logger()
 
@@ -44,9 +42,6 @@ MAX_NIGHTS = 30
 MAX_EARLIER_NIGHTS = 7
 """Number of nights before that of a new calib which are checked. They get it if they have none that is closer in time."""
 
-CERTIFICATION_DELAY = timedelta(seconds=10)
-"""Margin between a calib's creation and its certification. A job that started within it may have missed the calib."""
-
 
 class LateCalibReprocessor:
     """Enqueues the prompt jobs of images again when better calibs have become available."""
@@ -61,7 +56,7 @@ class LateCalibReprocessor:
         self._first_night_to_check: int | None = None
         self._unchecked_batches: set[BatchKey] = set()
         self._active_batches: set[BatchKey] = set()
-        self._tried_calib_ids: LruCache[BatchKey, frozenset[str]] = LruCache(10_000)
+        self._tried_calib_ids: LruCache[BatchKey, tuple[str, ...]] = LruCache(10_000)
         """The late calibs for which each batch was rerun. A pipeline that never applies them is thus rerun only once."""
 
     @property
@@ -118,7 +113,7 @@ class LateCalibReprocessor:
         """Queue the detectors of a batch that lack a calib; return False to be called again later."""
         stored_batch = await self._batches.load_stored(key)
         late_calibs_by_detector = await asyncio.to_thread(self._find_late_calibs, stored_batch)
-        late_ids = frozenset(calib for calibs in late_calibs_by_detector.values() for calib in calibs)
+        late_ids = tuple(calib for calibs in late_calibs_by_detector.values() for calib in calibs)
         if not late_calibs_by_detector or self._tried_calib_ids.get(key) == late_ids:
             return True
         raws = {detector: stored_batch.results[detector].provenance.raw for detector in late_calibs_by_detector}
@@ -138,38 +133,20 @@ class LateCalibReprocessor:
         )
         return True
 
-    def _find_late_calibs(self, stored_batch: StoredBatch) -> dict[int, set[str]]:
+    def _find_late_calibs(self, stored_batch: StoredBatch) -> dict[int, list[str]]:
         """Return the calibs that the results of a batch lack, by detector."""
         self._chooser.refresh()
-        late_calibs_by_detector: dict[int, set[str]] = {}
+        late_calibs_by_detector: dict[int, list[str]] = {}
         not_redone = stored_batch.summary.not_redone if stored_batch.summary else {}
         for result in stored_batch.results.values():
             if result.detector in not_redone and _is_missing_file(result.provenance.raw):
                 continue  # Otherwise each start of a head would search for it again.
             info = stored_batch.summary.info if stored_batch.summary else {"physical_filter": result.physical_filter}
-            metadata, refused = StoredMetadata({**info, "begin": result.begin}), read_refused_calibs(result.metrics)
+            metadata = StoredMetadata({**info, "begin": result.begin})
             for kind in COMPARED_KINDS:
-                need = self._camera.name, result.detector, metadata, kind
-                contest = self._chooser.find_contest(*need, refused=refused)  # The image can decide on dawn's flats.
-                record = contest[0] if contest else self._chooser.choose(*need, refused=refused)
-                if record is not None and self._is_late(record, result):
-                    late_calibs_by_detector.setdefault(result.detector, set()).add(record.calib_id)
+                for record in self._chooser.find_newer_candidates(result, metadata, kind):
+                    late_calibs_by_detector.setdefault(result.detector, []).append(record.calib_id)
         return late_calibs_by_detector
-
-    def _is_late(self, record: CalibRecord, result: DetectorResult) -> bool:
-        """Return whether a calib came after a result. Replacements of bad calibs are left to `rapid calib redo`."""
-        applied_calib_id = result.provenance.calibs.get(record.kind)
-        if applied_calib_id == record.calib_id or result.finished_at is None:
-            return False
-        if (
-            record.created_at
-            < result.finished_at - timedelta(seconds=result.timings.get("total_s", 0.0)) - CERTIFICATION_DELAY
-        ):
-            return False
-        return (
-            applied_calib_id is None
-            or self._results.calib(self._camera.name, applied_calib_id).state is CalibState.CERTIFIED
-        )
 
 
 def select_earlier_nights(nights: Sequence[tuple[int, int]], day_obs: int) -> list[int]:

@@ -53,6 +53,8 @@ def explain_missing_calibs(results: ResultsStore, camera: Camera, *, now: dateti
     needed_calibs |= {("flat", calib_key("flat", metadata)): metadata for metadata in illuminated_metadata}
     lines, chooser = [], CalibChooser(results)
     for (kind, key), metadata in needed_calibs.items():
+        if kind in metadata.applied_calibs:
+            continue
         choices = [
             choice
             for detector in camera.detectors

@@ -131,7 +131,8 @@ def _split_sessions(chronological: Iterable[ExposureSummary]) -> Iterator[list[E
 
 def _is_ungrouped_calibration(summary: ExposureSummary) -> bool:
     is_for_master = summary.image_type in CALIBRATION_IMAGE_TYPES and summary.purpose is Purpose.CALIBRATION
-    return is_for_master and not has_announced_size(summary)
+    is_erased = summary.image_type in summary.metadata.applied_calibs  # such as a dark from which a dark was subtracted
+    return is_for_master and not is_erased and not has_announced_size(summary)
 
 
 def _split_session(session: Iterable[ExposureSummary]) -> Iterator[list[ExposureSummary]]:
@@ -139,7 +140,7 @@ def _split_session(session: Iterable[ExposureSummary]) -> Iterator[list[Exposure
     groups: dict[Hashable, list[ExposureSummary]] = {}
     for summary in session:
         kind, metadata = summary.image_type, summary.metadata
-        set_up = kind, calib_key(kind, metadata), metadata.readout_mode, metadata.row_order
+        set_up = kind, calib_key(kind, metadata), metadata.readout_mode, metadata.row_order, metadata.applied_calibs
         groups.setdefault(summary.exposure if metadata.is_master else set_up, []).append(summary)
     for group in groups.values():
         if group[0].image_type == ImageType.DARK.value:

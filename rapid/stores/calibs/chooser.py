@@ -1,24 +1,17 @@
 """Look up the calibs for an exposure. Workers, the head, the commands and `rapid judge` all do it here."""
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
-from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.errors import NotFoundError
-from rapid.stores.calibs.decide import (
-    CalibChoice,
-    CalibNeed,
-    Rivals,
-    choose_calib,
-    find_best,
-    find_contest,
-    find_rivals,
-)
-from rapid.stores.results.models import CalibRecord
+from rapid.stores.calibs.decide import CalibChoice, Rivals, choose_calib, find_best, find_rivals, list_candidates
+from rapid.stores.calibs.fit import CalibNeed
+from rapid.stores.results.models import CalibRecord, DetectorResult
 from rapid.stores.results.registry import CalibCandidates
 from rapid.stores.results.sql import to_naive_utc
 from rapid.stores.results.store import ResultsStore
@@ -27,6 +20,9 @@ Exposure = ExposureInfo | StoredMetadata
 
 MAX_CANDIDATES, MIN_CANDIDATES_PER_DETECTOR = 400, 3
 """Number of calibs of one kind and key from which all detectors choose. A season of a large focal plane has too many."""
+
+REGISTRATION_DELAY = timedelta(seconds=10)
+"""Margin after a calib's creation. A job that started within it may have missed the calib."""
 
 N_RIVAL_CANDIDATES = 20
 """The same for the rivals of one new master, among which the camera's own masters follow all imported ones."""
@@ -60,30 +56,52 @@ class CalibChooser:
         refused
             The calibs that made this exposure worse when they were tried, with the reason, by id.
         """
-        records = self._list_candidates(camera, detector, exposure, kind)
+        records = self._list_records(camera, detector, exposure, kind)
         return find_best(records, self._make_need(camera, detector, exposure, kind, refused)) if records else None
 
     def find_by_id(
         self, camera: str, detector: int, exposure: Exposure, kind: str, calib_id: str
     ) -> CalibRecord | None:
         """Return a certain calib, if it is among the recent ones that fit an exposure."""
-        records = [one for one in self._list_candidates(camera, detector, exposure, kind) if one.calib_id == calib_id]
+        records = [one for one in self._list_records(camera, detector, exposure, kind) if one.calib_id == calib_id]
         return find_best(records, self._make_need(camera, detector, exposure, kind, None))
 
-    def find_contest(
+    def list_candidates(
         self, camera: str, detector: int, exposure: Exposure, kind: str, *, refused: Mapping[str, str] | None = None
-    ) -> tuple[CalibRecord, CalibRecord] | None:
-        """Return the calib on which an exposure of the sky should decide, and the one that it would replace."""
-        records = self._list_candidates(camera, detector, exposure, kind)
-        if not any(record.standing.awaits_sky for record in records):
-            return None
-        return find_contest(records, self._make_need(camera, detector, exposure, kind, refused))
+    ) -> list[CalibRecord]:
+        """Return the result of `choose`, followed by any calibs that the exposure's sky may prefer."""
+        records = self._list_records(camera, detector, exposure, kind)
+        return list_candidates(records, self._make_need(camera, detector, exposure, kind, refused)) if records else []
 
-    def find_rivals(self, camera: str, detector: int, exposure: Exposure, kind: str) -> Rivals:
-        """Return the calibs with which a new master is compared, for an exposure of the sky that is like its inputs."""
-        candidates = self._results.calib_candidates(camera, detector, _start_of(exposure), depth=N_RIVAL_CANDIDATES)
-        records = [record for record in candidates.records if record.kind == kind]
-        return find_rivals(records, self._make_need(camera, detector, exposure, kind, None))
+    def find_newer_candidates(self, result: DetectorResult, exposure: Exposure, kind: str) -> list[CalibRecord]:
+        """Return a result's candidates if a calib that came after its job has changed them, and otherwise none.
+
+        Replacements of bad calibs are left to `rapid calib redo`.
+        """
+        if result.finished_at is None:
+            return []
+        started_at = result.finished_at - timedelta(seconds=result.timings.get("total_s", 0.0))
+        records = self._list_records(result.camera, result.detector, exposure, kind)
+        if not any(record.created_at >= started_at - REGISTRATION_DELAY for record in records):
+            return []
+
+        trials, applied_id = result.calib_trials, result.provenance.calibs.get(kind)
+        candidates = self.list_candidates(result.camera, result.detector, exposure, kind, refused=trials.refused)
+        if [record.calib_id for record in candidates] == trials.candidates.get(kind, [applied_id]):
+            return []
+        is_bad = applied_id is not None and not self._results.calib(result.camera, applied_id).is_sound
+        return [] if is_bad else candidates
+
+    def list_nearby(self, exposure: ExposureInfo, kind: str) -> list[CalibRecord]:
+        """Return the sound calibs of a kind from before and after an exposure, as they are now."""
+        at = _start_of(exposure)
+        candidates = self._results.calib_candidates(exposure.camera, exposure.detector, at, depth=N_RIVAL_CANDIDATES)
+        return [record for record in candidates.records if record.kind == kind and record.is_sound]
+
+    def find_rivals(self, exposure: ExposureInfo, kind: str, records: Sequence[CalibRecord]) -> Rivals:
+        """Return those of some calibs with which a master is compared, whose newest input is the exposure."""
+        sky = exposure.model_copy(update={"image_type": ImageType.SCIENCE})
+        return find_rivals(records, self._make_need(sky.camera, sky.detector, sky, kind, None))
 
     def explain(
         self, camera: str, detector: int, exposure: Exposure, kind: str, *, refused: Mapping[str, str] | None = None
@@ -107,7 +125,7 @@ class CalibChooser:
             need, accepts_later=definition.apply_late_calibs, prefers_imported=not definition.replace_imported_calibs
         )
 
-    def _list_candidates(self, camera: str, detector: int, exposure: Exposure, kind: str) -> list[CalibRecord]:
+    def _list_records(self, camera: str, detector: int, exposure: Exposure, kind: str) -> list[CalibRecord]:
         if exposure.n_stacked is not None:
             return []
         at = _start_of(exposure)

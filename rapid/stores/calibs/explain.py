@@ -2,10 +2,10 @@
 
 from dataclasses import dataclass
 
-from rapid.definitions.exposure.refused_calibs import read_refused_calibs
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.stores.calibs.chooser import CalibChooser
-from rapid.stores.calibs.decide import CalibChoice, Reason
+from rapid.stores.calibs.decide import CalibChoice
+from rapid.stores.calibs.fit import Reason
 from rapid.stores.results.models import DetectorResult
 
 EXPLAINED_KINDS = ("bias", "dark", "flat")
@@ -26,18 +26,23 @@ class CalibUse:
 
 
 def explain_calibs(
-    chooser: CalibChooser, result: DetectorResult, metadata: StoredMetadata, *, max_per_kind: int | None = MAX_PER_KIND
+    chooser: CalibChooser,
+    result: DetectorResult,
+    metadata: StoredMetadata,
+    *,
+    max_per_kind: int | None = MAX_PER_KIND,
+    kinds: tuple[str, ...] = EXPLAINED_KINDS,
 ) -> list[CalibUse]:
     """Return the calibs of a result, and the other biases, darks and flats of its detector: by kind, the best first.
 
     The reasons come from the rule that chooses calibs, with the calibs that exist now.
     """
-    applied, refused = result.provenance.calibs, read_refused_calibs(result.metrics)
+    applied, refused = result.provenance.calibs, result.calib_trials.refused
     uses = []
-    for kind in dict.fromkeys((*EXPLAINED_KINDS, *applied)):
+    for kind in dict.fromkeys((*kinds, *applied)):
         if kind in applied:
             uses.append(CalibUse(kind, applied[kind], is_applied=True))
-        if kind in EXPLAINED_KINDS:
+        if kind in kinds:
             choices = chooser.explain(result.camera, result.detector, metadata, kind, refused=refused)
             uses += [
                 CalibUse(kind, choice.record.calib_id, False, *_find_reason(choice, result))
@@ -49,6 +54,9 @@ def explain_calibs(
 
 def _find_reason(choice: CalibChoice, result: DetectorResult) -> Reason:
     """Return why a result lacks a calib, which may be the one that the rule chooses now."""
+    outvoted = result.calib_trials.outvoted.get(choice.record.calib_id)
+    if outvoted and (choice.reason is None or choice.reason.code == "state"):
+        return Reason(choice.reason.code if choice.reason else "refused", outvoted)
     if choice.reason is not None:
         return choice.reason
     if result.finished_at is not None and choice.record.created_at > result.finished_at:

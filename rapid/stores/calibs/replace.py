@@ -88,7 +88,7 @@ def withdraw(
     return [
         results.set_calib_state(camera, record.calib_id, CalibState.WITHDRAWN, author=author, reason=reason)
         for record in records
-        if record.state is CalibState.CERTIFIED or record.standing.awaits_sky
+        if record.is_sound
     ]
 
 

@@ -311,6 +311,7 @@ class CalibStore:
             conditions=record.conditions,
             is_from_observatory=record.is_from_observatory,
             is_trusted=record.is_trusted,
+            taken_at=record.moment,
         )
 
     def _verify(self, record: CalibRecord, file_stat: os.stat_result, data: mmap.mmap) -> _VerifiedFile:
@@ -375,13 +376,14 @@ class CalibCache:
         record = self._chooser.choose(info.camera, info.detector, info, kind, refused=refused)
         return None if record is None else self._load(record)
 
-    def find_contest(
-        self, info: ExposureInfo, kind: str, *, refused: Mapping[str, str]
-    ) -> tuple[CalibPlane, CalibPlane] | None:
-        """Return a calib on which an exposure should decide, and the one that it would replace, if both can be read."""
-        contest = self._chooser.find_contest(info.camera, info.detector, info, kind, refused=refused)
-        new, old = map(self._load_alternative, contest or (None, None))
-        return (new, old) if new and old and new.pixels.shape == old.pixels.shape else None
+    def list_candidates(self, info: ExposureInfo, kind: str, *, refused: Mapping[str, str]) -> list[CalibPlane]:
+        """Return the result of `get`, followed by any readable calibs that the exposure's sky may prefer."""
+        records = self._chooser.list_candidates(info.camera, info.detector, info, kind, refused=refused)
+        if not records:
+            return []
+        default = self._load(records[0])
+        others = filter(None, map(self._load_alternative, records[1:]))
+        return [default, *(other for other in others if other.pixels.shape == default.pixels.shape)]
 
     def find_by_id(self, info: ExposureInfo, kind: str, calib_id: str) -> CalibPlane | None:
         """Return a certain calib, if it fits an exposure and can be read."""
@@ -431,23 +433,21 @@ class FrameCalibs:
         self._info = info
         self._refused = refused or {}
         self._preferred: dict[str, CalibPlane] = {}
-        self._chosen: dict[str, CalibPlane | None] = {}
+        self._candidates: dict[str, list[CalibPlane]] = {}
 
     def get(self, kind: str) -> CalibPlane | None:
         """Return the certified calib of a kind for this detector and exposure, or None."""
-        if kind not in self._chosen:
-            self._chosen[kind] = self._preferred.get(kind) or self._cache.get(self._info, kind, refused=self._refused)
-        return self._chosen[kind]
+        return self._preferred.get(kind) or next(iter(self.list_candidates(kind)), None)
 
     def without(self, calib_id: str, reason: str) -> "FrameCalibs":
         """Return the calibs with the next best one, or none, in place of one that makes the image worse."""
-        calibs = FrameCalibs(self._cache, self._info, refused={**self._refused, calib_id: reason})
-        calibs._preferred = {kind: calib for kind, calib in self._preferred.items() if calib.calib_id != calib_id}
-        return calibs
+        return FrameCalibs(self._cache, self._info, refused={**self._refused, calib_id: reason})
 
-    def find_contest(self, kind: str) -> tuple[CalibPlane, CalibPlane] | None:
-        """Return a calib that awaits the decision of the sky, and the calib that it would replace; usually None."""
-        return self._cache.find_contest(self._info, kind, refused=self._refused)
+    def list_candidates(self, kind: str) -> list[CalibPlane]:
+        """Return the calib that applies unless the image prefers another, and those others; usually there are none."""
+        if kind not in self._candidates:
+            self._candidates[kind] = self._cache.list_candidates(self._info, kind, refused=self._refused)
+        return self._candidates[kind]
 
     def find_by_id(self, kind: str, calib_id: str) -> CalibPlane | None:
         """Return a certain calib, if it is certified and fits the exposure."""
@@ -457,6 +457,7 @@ class FrameCalibs:
         """Return the calibs with this one for its kind."""
         calibs = FrameCalibs(self._cache, self._info, refused=self._refused)
         calibs._preferred = self._preferred | {kind: calib}
+        calibs._candidates = self._candidates
         return calibs
 
 

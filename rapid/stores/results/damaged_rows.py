@@ -12,6 +12,7 @@ from pydantic import ValidationError
 from pydantic_core import from_json
 
 from rapid.base.text.validation_errors import format_first_error
+from rapid.definitions.exposure.calib_trials import CalibTrials
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
 
 log = structlog.get_logger()
@@ -49,12 +50,19 @@ def read_results(rows: Iterable[Any]) -> list[DetectorResult]:
         try:
             result = DetectorResult.model_validate_json(row.document)
             result.areas = from_json(getattr(row, "areas", None) or "{}") or {}
+            result.calib_trials = _read_calib_trials(row, result)
             results.append(result)
         except (ValueError, TypeError) as error:
             log.error(
                 "result cannot be read", exposure_id=row.exposure, detector=row.detector, error=_describe_briefly(error)
             )
     return results
+
+
+def _read_calib_trials(row: Any, result: DetectorResult) -> CalibTrials:
+    if stored := from_json(getattr(row, "calib_trials", None) or "null"):
+        return CalibTrials.model_validate(stored)
+    return CalibTrials.from_earlier_result(result.metrics)
 
 
 def _describe_briefly(error: ValueError | TypeError) -> str:

@@ -22,7 +22,11 @@ _RESULT_KEYS = (*BATCH_COLUMNS, "detector")
 _RESULT = schema.detector_result.c
 _RESULT_ID = sa.select(_RESULT.id).where(*(_RESULT[name] == sa.bindparam(name) for name in _RESULT_KEYS))
 _LOCK_RESULT = _RESULT_ID.with_only_columns(
-    cast_to_text(_RESULT.document), cast_to_text(_RESULT.areas, "areas"), _RESULT.exposure, _RESULT.detector
+    cast_to_text(_RESULT.document),
+    cast_to_text(_RESULT.areas, "areas"),
+    cast_to_text(_RESULT.calib_trials, "calib_trials"),
+    _RESULT.exposure,
+    _RESULT.detector,
 ).with_for_update()
 _RESULTS_OF_BATCH = (
     sa.select(*_LOCK_RESULT.selected_columns)
@@ -86,9 +90,13 @@ class DetectorResultStore(SqlStore):
     @staticmethod
     def _write_result(connection: sa.Connection, result: DetectorResult) -> None:
         table = schema.detector_result
-        # The areas have a separate column, because earlier releases refuse a document with an unknown field.
+        # Two fields have separate columns, because earlier releases refuse a document with an unknown field.
         row = record_to_row(
-            table, result, areas=JsonText.of(result.areas), document=JsonText.of(result, without={"areas"})
+            table,
+            result,
+            areas=JsonText.of(result.areas),
+            calib_trials=JsonText.of(result.calib_trials),
+            document=JsonText.of(result, without={"areas", "calib_trials"}),
         )
         upsert(connection, table, [row], _RESULT_KEYS)
         # A separate query, because SQLite below 3.35 has no RETURNING.
@@ -140,7 +148,12 @@ class DetectorResultStore(SqlStore):
             (columns.run, run),
             (columns.pipeline, pipeline),
         )
-        selected = (cast_to_text(columns.document), columns.exposure, columns.detector)
+        selected = (
+            cast_to_text(columns.document),
+            cast_to_text(columns.calib_trials, "calib_trials"),
+            columns.exposure,
+            columns.detector,
+        )
         statement = sa.select(*selected).where(*conditions, *self._visible_results)
         return read_results(self._fetch(statement.order_by(without_index(columns.exposure), columns.pipeline)))
 

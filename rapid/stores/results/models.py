@@ -17,6 +17,7 @@ from payloads.verdict.verdict import Judgement, Verdict
 from rapid.definitions.calib_admission import Admission, Standing
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.calib_conditions import CalibConditions
+from rapid.definitions.exposure.calib_trials import CalibTrials
 from rapid.definitions.exposure.models import is_on_sky, may_be_on_sky
 from rapid.definitions.exposure.purpose import Series, find_purpose, find_series
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -139,6 +140,13 @@ class DetectorResult(JobKindMixin, NoExtraFieldsModel):
         description="Table columns with values for a 4 x 4 grid on the detector, and for the brightest stars.",
     )
     """Stored in a separate column, because earlier releases would refuse a document with this unknown field."""
+
+    calib_trials: SkipJsonSchema[CalibTrials] = Field(
+        default_factory=CalibTrials,
+        exclude_if=lambda trials: not trials.calib_ids,
+        description="The other calibs that were tried on the image.",
+    )
+    """Stored in a separate column too."""
 
     timings: dict[str, float] = Field(default_factory=dict, description="Seconds per step; total_s, cpu_s, worker_s.")
     resources: dict[str, float] = Field(default_factory=dict, description="max_rss_mb, read_bytes, written_bytes.")
@@ -428,6 +436,17 @@ class CalibRecord(Model):
         """Whether the observatory or a person has certified it, so that no automatic decision overrules that."""
         return self.certified_by != POLICY
 
+    @property
+    def is_sound(self) -> bool:
+        """Whether exposures may get it: it is certified, or has passed its verification and is only unconfirmed."""
+        return self.state is CalibState.CERTIFIED or self.standing is Standing.UNCONFIRMED
+
+    @property
+    def moment(self) -> datetime:
+        """When it describes the camera: the start of its newest exposure, or else of its validity [TAI]."""
+        taken_at = None if self.replaces else self.taken_at
+        return (taken_at or self.valid_from).replace(tzinfo=None)
+
     def is_valid_at(self, moment: datetime) -> bool:
         """Return whether its validity includes a time [TAI]."""
         has_ended = self.valid_to is not None and self.valid_to.replace(tzinfo=None) <= moment
@@ -436,6 +455,8 @@ class CalibRecord(Model):
     def with_admission(self, admission: Admission) -> "CalibRecord":
         """Return a verified calib with a standing. Look-ups by state and validity find no unconfirmed or spare calib."""
         changes: dict[str, Any] = {"admission": admission, "state_reason": admission.reason}
+        if self.standing in {Standing.UNCONFIRMED, Standing.SPARE}:
+            changes |= {"state": CalibState.CERTIFIED, "valid_to": None}
         if admission.standing is Standing.UNCONFIRMED:
             changes["state"] = CalibState.REJECTED
         elif admission.standing is Standing.SPARE:

@@ -285,6 +285,7 @@ class CalibRegistry(SqlStore):
         state: CalibState | None = CalibState.CERTIFIED,
         limit: int | None = None,
         near_night: int | None = None,
+        since: datetime | None = None,
     ) -> list[CalibRecord]:
         """Return calibs, in order of preference.
 
@@ -298,6 +299,8 @@ class CalibRegistry(SqlStore):
             Only calibs in this state; None for all.
         near_night
             Only calibs with inputs of this night, or created on its date or the next.
+        since
+            Only calibs whose validity starts at this time [TAI] or later.
         """
         columns = schema.calib.c
         conditions = match_values(
@@ -306,6 +309,8 @@ class CalibRegistry(SqlStore):
             (columns.detector, detector),
             (columns.physical_filter, physical_filter),
         )
+        if since is not None:
+            conditions.append(columns.valid_from >= to_naive_utc(since))
         if near_night is not None:
             conditions.append(_near_night_condition(near_night))
         if at is not None:

@@ -66,6 +66,7 @@ detector_result = camera_table(
     Column("finished_at", DateTime, nullable=True),
     Column("document", JSON, nullable=False),
     Column("areas", JSON, nullable=True),  # `DetectorResult.areas`: metrics on a grid over the detector
+    Column("calib_trials", JSON, nullable=True),
     UniqueConstraint("camera", "exposure", "run", "pipeline", "detector", name="uq_detector_result"),
     Index("ix_detector_result_day", "camera", "day_obs"),
 )

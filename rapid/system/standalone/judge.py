@@ -7,7 +7,7 @@ depends on the exposures before it. At the end, all exposures are judged again w
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable, Iterator, Sequence
+from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from itertools import groupby, product
@@ -34,6 +34,7 @@ from rapid.head.calibs.planner import BuildPlanner
 from rapid.judging.verdicts import judge_with_hindsight
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.explain import CalibUse, explain_calibs
+from rapid.stores.calibs.night_flats import describe_night_flats
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import CalibState, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
@@ -51,7 +52,7 @@ MIN_JOBS_PER_PROCESS = 4
 """Minimum number of jobs for each additional payload process, because starting one takes as long as several jobs."""
 
 
-_SILENT_REASONS = frozenset({"filter", "state"})
+_SILENT_REASONS = frozenset({"filter", "state", "applied"})
 """A flat of another filter is no surprise, and a rejected master has its own note."""
 
 
@@ -198,6 +199,14 @@ class _CameraProcessor:
                 if builds_calibs:
                     await self._build_calibs(night)
         await self._process([exposure for exposure in exposures if exposure.info.image_type not in CALIBRATION_ORDER])
+        if self._started_builds:
+            self._report_flats(night[0].info.day_obs for night in nights)
+
+    def _report_flats(self, days: Iterable[int]) -> None:
+        for day_obs in days:
+            summaries = self._results.summaries(self._camera.name, day_obs=day_obs, limit=None)
+            for sentence in describe_night_flats(self._results, self._camera, summaries):
+                self._callbacks.on_note(sentence)
 
     def _plan(self, exposure: FileExposure) -> list[BatchSpec]:
         """Return the batches of an exposure. The one with all detectors is last, because its verdict uses the others."""
@@ -309,7 +318,7 @@ class _CameraProcessor:
         built = [outcome for outcome in outcomes.values() if isinstance(outcome, dict)]
         calib = self._name_calib(name_built_calib(batch.key.pipeline), batch.key.exposure_id, len(batch.inputs))
         if change := summary.metrics.get("calib_change"):
-            self._callbacks.on_note(f"{calib} is applied only if the sky or another series confirms it. {change}")
+            self._callbacks.on_note(f"{calib} is compared with the earlier one by each exposure. {change}")
 
         states = {metrics.get("calib_state") for metrics in built if "calib_change" not in metrics}
         if states - {CalibState.CERTIFIED.value}:

@@ -115,4 +115,7 @@ class CalibrationNight(NoExtraFieldsModel):
     previous: int | None = Field(default=None, description="Previous night with calibration exposures.")
     next: int | None = Field(default=None, description="Next night with calibration exposures.")
     readiness: str = Field(default="", description="A sentence on whether the camera is ready for the night.")
+    flats: list[str] = Field(
+        default_factory=list, description="A sentence for each filter on the flat that its exposures got."
+    )
     subjects: list[VerifiedItemView] = Field(description="The exposures and calib builds that were verified.")

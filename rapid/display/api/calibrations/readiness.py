@@ -37,7 +37,7 @@ def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kind
     if fault_on_sky:
         return f"The calibrations have passed, but the last exposure of the sky shows a fault. {fault_on_sky}."
     if kinds := " and ".join(sorted(set(unconfirmed_kinds))):
-        return f"The camera is ready with its earlier calibs, while the new {kinds} must still be confirmed by the sky."
+        return f"The camera is ready, but the new {kinds} shows a change, so each exposure compares it with the earlier one."
     for name, verdict in newest.items():
         if verdict.judgement is Judgement.USABLE:
             return f"The camera is ready, but the last {name} has a warning. {verdict.reason}"

@@ -27,6 +27,7 @@ from rapid.display.api.routes import DayObs, DetectorId, ExposureId
 from rapid.display.live.archive import NightArchive
 from rapid.display.live.summaries import read_stored_summaries
 from rapid.errors import NotFoundError
+from rapid.stores.calibs.night_flats import describe_night_flats
 from rapid.stores.results.models import CalibRecord, CalibState, ExposureSummary
 
 Pipeline = Annotated[str, Path(pattern=r"^[A-Za-z0-9_-]{1,64}$", description="bias, build_bias, ...")]
@@ -76,6 +77,7 @@ def calibration_routes(archive: NightArchive) -> APIRouter:
                 item.unconfirmed = [calib.detector for calib in of_kind if calib.build_exposure == item.exposure_id]
         return CalibrationNight(
             readiness=describe_readiness(summaries, unconfirmed_kinds=(calib.kind for calib in unconfirmed)),
+            flats=await reader.query_results(lambda: describe_night_flats(results, archive.camera, summaries)),
             day_obs=day_obs,
             previous=max((day for day in nights if day < day_obs), default=None),
             next=min((day for day in nights if day > day_obs), default=None),

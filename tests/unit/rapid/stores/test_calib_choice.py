@@ -6,7 +6,8 @@ import pytest
 
 from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.stores.calibs.decide import CalibNeed, choose_calib
+from rapid.stores.calibs.decide import choose_calib
+from rapid.stores.calibs.fit import CalibNeed
 from rapid.stores.results.models import CalibRecord, CalibState
 
 NOON = datetime.fromisoformat("2026-11-20T12:00:00")

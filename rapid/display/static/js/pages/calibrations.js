@@ -43,6 +43,8 @@ function showSubjects() {
   const { subjects } = night;
   const absent = ["bias", "dark", "flat"].filter((kind) => !subjects.some((subject) => subject.kind === kind));
   setText($("#readiness"), night.readiness ?? "No calibrations show yet whether the camera is ready.");
+  setText($("#flats"), (night.flats ?? []).join(" "));
+  $("#flats").hidden = !night.flats?.length;
   setText($("#n-subjects"), String(subjects.length));
   setText($("#absent-kinds"), subjects.length && absent.length ? `(no ${absent.join(" or ")} this night)` : "");
   for (const [id, other] of [["before", night.previous], ["after", night.next]]) {

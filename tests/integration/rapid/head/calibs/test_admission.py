@@ -6,7 +6,14 @@ import pytest
 from rapid.board.requests.calibs import certify_calibs, reject_calibs
 from rapid.board.requests.verify import make_calib_answer
 from tests.integration.rapid.head.calibs.lab import DETECTOR
-from tests.integration.rapid.head.calibs.weeks import CAMERAS, KINDS, TIME_S, ChangingCamera, play_days
+from tests.integration.rapid.head.calibs.weeks import (
+    CAMERAS,
+    KINDS,
+    TIME_S,
+    ChangingCamera,
+    play_days,
+    play_portable_nights,
+)
 
 
 @pytest.fixture
@@ -34,6 +41,32 @@ def test_each_exposure_is_within_a_tenth_of_the_error_with_the_best_calibs(make,
     assert all(word in story for word in ("changes", "spare", "unconfirmed", "odd"))
 
 
+@pytest.mark.slow("plays two weeks")
+@pytest.mark.parametrize("seed", [201, 202])
+def test_so_is_each_exposure_of_a_portable_camera(make, seed):
+    outcomes = play_portable_nights(ChangingCamera(make(definition=CAMERAS["small telescope"], seed=seed)), 14)
+    assert [(ratio, events) for ratio, events in outcomes if ratio > 1.1] == []
+
+
+def test_a_sky_that_cannot_tell_gets_its_own_nights_flat_but_no_later_one(camera):
+    camera.lab.day = 5
+    before, _ = camera.observe(2.0)
+    camera.lab.day = 8
+    camera.mount_anew()
+    after, _ = camera.observe(2.0)
+    at_dawn = camera.build("flat")
+    flats = [camera.lab.process(result.exposure).provenance.calibs["flat"] for result in (before, after)]
+    assert flats == [camera.first["flat"], at_dawn.calib_id]
+
+
+def test_a_gradient_that_resembles_a_spoiled_flat_misleads_no_other_exposure(camera):
+    lab, tilt = camera.lab, 1 - 0.12 * camera.x
+    tilted = lab.build_calib("flat", [lab.take("flat", time_s=2.0, image=25_000 * tilt) for _ in range(4)])
+    moonlit = lab.process(lab.take("science", time_s=TIME_S, image=3000 * tilt))
+    assert moonlit.provenance.calibs["flat"] == tilted.calib_id
+    assert find_calibs(camera) == camera.first
+
+
 def test_among_equals_the_newer_wins_and_a_short_series_is_a_spare(camera):
     newer = {kind: camera.build(kind, n=4) for kind in KINDS}
     assert [camera.build(kind, "short").status for kind in KINDS] == 3 * ["spare"]
@@ -58,7 +91,7 @@ def test_the_sky_rejects_a_spoiled_series_and_confirms_a_change(camera, kind):
     changed = camera.build(kind, n=4)
     camera.observe(200.0)  # Its galaxy may hide the change.
     assert find_calibs(camera, 200.0)[kind] == changed.calib_id
-    assert read_status(camera, changed) == "certified"
+    assert read_status(camera, changed) == changed.status, "the answer holds for one exposure only"
 
 
 def test_only_a_second_series_confirms_even_light_in_the_darks(camera):
@@ -82,7 +115,9 @@ def test_the_sky_overrules_two_shaded_series(camera):
     ]
     assert [record.status for record in shaded] == ["unconfirmed", "provisional"]
     assert [find_calibs(camera), find_calibs(camera)] == 2 * [camera.first]
-    assert [read_status(camera, record) for record in shaded] == 2 * ["rejected"]
+
+    lab.build("flat", [lab.take("flat", time_s=2.0, image=25_000 * (1 - 0.3 * camera.y)) for _ in range(3)])
+    assert find_calibs(camera) == camera.first
 
 
 def test_a_person_has_the_last_word_and_is_told_of_the_harm(camera):

@@ -5,6 +5,8 @@ import pytest
 from astropy.io import fits
 
 from tests.integration.rapid.head.calibs.small_night import (
+    BIAS,
+    DARK_RATE,
     DAY,
     LIGHT_S,
     RESPONSE,
@@ -27,6 +29,29 @@ def test_darks_and_flat_darks_need_no_biases(small_night, judge):
     judged = judge()
     assert (judged.exposures["light"].calibs, judged.notes) == (("dark", "flat"), [])
     assert_calibrated(judged.calibrate("light").image)
+
+
+@pytest.mark.parametrize("has_other_calibs", [False, True])
+def test_frames_with_an_automatic_dark_get_only_their_flat(small_night, judge, has_other_calibs):
+    if has_other_calibs:
+        small_night.biases()
+        small_night.darks()
+    for path in [*small_night.flats(), small_night.light()]:
+        with fits.open(path, mode="update") as (hdu,):
+            hdu.data = np.rint(hdu.data - BIAS - DARK_RATE * hdu.header["EXPTIME"] + 100).astype(np.uint16)
+            hdu.header.update(CALSTAT="BD", PEDESTAL=-100)
+    judged = judge()
+    assert (judged.exposures["light"].calibs, judged.notes) == (("flat",), [])
+    assert_calibrated(judged.calibrate("light").image)
+
+
+@pytest.mark.parametrize(("warmth", "series"), [(1.0, "120s"), (2.0, "240s")], ids=["still right", "outdated"])
+def test_an_old_library_serves_until_the_sky_prefers_fresh_darks_of_another_length(small_night, judge, warmth, series):
+    small_night.biases(-45 * DAY - 20)
+    small_night.darks(-45 * DAY)
+    small_night.darks(time_s=240.0, warmth=warmth)
+    small_night.light(warmth=warmth)
+    assert f"-dark-{series}" in judge().calibrate("light").calib_ids["dark"]
 
 
 def test_a_library_of_later_days_gives_each_exposure_its_dark(small_night, judge):

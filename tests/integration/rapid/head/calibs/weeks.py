@@ -31,7 +31,8 @@ class ChangingCamera:
         shape = lab.detector.height, lab.detector.width
         self.y, self.x = np.indices(shape) / np.reshape(shape, (2, 1, 1))
         lab.truth.bias = self.random.normal(0, 3, shape) + 4 * self.y
-        lab.truth.bad = self.random.normal(1, 0.01, shape) * (1 - 0.2 * ((self.x - 0.5) ** 2 + (self.y - 0.4) ** 2))
+        self._sensitivity = self.random.normal(1, 0.01, shape)
+        lab.truth.bad = self._sensitivity * (1 - 0.2 * ((self.x - 0.5) ** 2 + (self.y - 0.4) ** 2))
         lab.truth.dark_rate = np.full(shape, 0.05)
         self.change("dark")
 
@@ -51,6 +52,13 @@ class ChangingCamera:
             truth.dark_rate += uniform(0, 1.0) * np.exp(-self._distance() / 0.08)
         else:
             truth.bad = truth.bad * (1 - uniform(0.06, 0.15) * (abs(self._distance() - 0.07) < 0.03))
+
+    def mount_anew(self) -> None:
+        """Move the vignetting, and replace the dust."""
+        x, y = self.random.uniform(0.35, 0.65, 2)
+        self.lab.truth.bad = self._sensitivity * (1 - 0.3 * ((self.x - x) ** 2 + (self.y - y) ** 2))
+        for _ in range(2):
+            self.change("flat")
 
     def take_series(self, kind: str, how: str = "sound", *, n: int = 5) -> list[int]:
         """Take a series that is sound, short (two brief or faint frames), spoiled throughout, or has one odd frame."""
@@ -73,9 +81,10 @@ class ChangingCamera:
         """Take a series, and return the record of its master."""
         return self.lab.build_calib(kind, self.take_series(kind, how, **series))
 
-    def observe(self, sky_e: float = 1000.0):
+    def observe(self, sky_e: float = 1000.0, *, max_gradient: float = 0.01):
         """Take and process a field of stars with a galaxy; return the result and the true image."""
-        scene = sky_e * (1 + self.random.uniform(-0.01, 0.01) * self.x + 0.2 * np.exp(-self._distance() / 0.03))
+        gradient = self.random.uniform(-max_gradient, max_gradient)
+        scene = sky_e * (1 + gradient * self.x + 0.2 * np.exp(-self._distance() / 0.03))
         for _ in range(15):
             scene += self.random.uniform(200, 3000) * np.exp(-((self._distance() * len(self.x) / 2.5) ** 2))
         return self.lab.process(self.lab.take("science", time_s=TIME_S, image=scene)), scene
@@ -127,4 +136,39 @@ def play_days(camera: ChangingCamera, n_days: int) -> list[tuple[float, str]]:
         result, scene = camera.observe(sky_e)
         events.append(f"sky of {sky_e:g} gets {sorted(result.provenance.calibs.values())}")
         outcomes.append((camera.measure_error_ratio(result, scene), ", ".join(events)))
+    return outcomes
+
+
+def play_portable_nights(camera: ChangingCamera, n_nights: int) -> list[tuple[float, str]]:
+    """Like `play_days`, for a camera with an old library that is often mounted anew, and gets flats at dusk or dawn.
+
+    A spoiled flat is left out under the Moon and in narrowband, where the pixels cannot tell it from a sound one.
+    """
+    lab, random, outcomes = camera.lab, camera.random, []
+    for kind in KINDS:
+        camera.build(kind, n=8)
+
+    for day in range(45, 45 + n_nights):
+        lab.day = day
+        is_remounted = random.random() < 0.6
+        if is_remounted:
+            camera.mount_anew()
+        if random.random() < 0.3:
+            lab.build("dark", [lab.take("dark", time_s=TIME_S / 3) for _ in range(4)])
+
+        sky_e = float(random.choice([8, 200, 3000]))
+        is_moonlit = random.random() < 0.3
+        can_be_spoiled = not (is_remounted or is_moonlit or sky_e < 100)
+        how = "spoiled" if can_be_spoiled else "sound"
+
+        when = random.choice(["dusk", "dawn"])
+        if when == "dusk":
+            camera.build("flat", how)
+        result, scene = camera.observe(sky_e, max_gradient=0.2 if is_moonlit else 0.01)
+        if when == "dawn":
+            camera.build("flat", how)
+            result = lab.process(result.exposure)
+
+        events = f"day {lab.day}, {is_remounted=}, {is_moonlit=}, {how} flats at {when}, sky of {sky_e:g}"
+        outcomes.append((camera.measure_error_ratio(result, scene), f"{events} gets {result.provenance.calibs}"))
     return outcomes

@@ -22,7 +22,7 @@ from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.ingest.inspect_raw import inspect_raw
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.bucket_listing import ListedObject, list_all_objects, list_newest_objects
-from rapid.outside.arrival.models import ExpectedSensors, RawArrived, RawQuarantined
+from rapid.outside.arrival.models import ExpectedSensors, HeaderCorrected, RawArrived, RawQuarantined
 from rapid.outside.arrival.source import open_source, read_raw
 from rapid.outside.arrival.webhook import notify_router
 from rapid.stores.products.s3 import S3Store, parse_store_url
@@ -457,3 +457,15 @@ async def test_a_raw_that_is_compressed_later_is_not_new_and_can_still_be_read(b
     await watched.nothing_more()
     assert [arrival.exposure_id for arrival in watched.messages] == [DAY + 1, DAY + 2]
     assert read_raw(raw.uri) == packed.getvalue()
+
+
+async def test_a_stale_raft_whose_header_was_shared_is_read_afterwards(bucket, watch, lsstcam):
+    for raft in "R21", "R22", "R23":
+        bucket.put(bucket.key(1, f"{raft}_S11"), make_raw(1, raft).replace(b"'OBJECT  '", b"'FLAT    '"))
+    watched = watch(open_source(bucket.url, camera=lsstcam, shares_headers=True))
+    await watched.count(3)
+
+    bucket.put_raw(1, "R24")
+    *_, arrived, corrected = await watched.count(5)
+    assert (arrived.header.info.image_type, corrected.header.info.image_type) == ("flat", "science")
+    assert isinstance(corrected, HeaderCorrected)

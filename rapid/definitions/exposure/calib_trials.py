@@ -1,0 +1,43 @@
+"""The record of the calibs that were tried on one image. It holds for that image only, and changes no calib."""
+
+from collections.abc import Mapping
+
+from pydantic import Field
+
+from rapid.documents import Model
+
+REFUSED_METRIC = "calibs_refused"
+
+
+class CalibTrials(Model):
+    """What an image has shown of its calibs. It is empty if there was one of each kind, and none did harm."""
+
+    candidates: dict[str, list[str]] = Field(
+        default_factory=dict, description="The ids of the calibs that were on offer, by kind, if there was a choice."
+    )
+    refused: dict[str, str] = Field(default_factory=dict, description="Why each of these made the image worse, by id.")
+    outvoted: dict[str, str] = Field(
+        default_factory=dict, description="Why another was better than each of these, by id."
+    )
+
+    @property
+    def calib_ids(self) -> set[str]:
+        """All calibs that it names."""
+        return {*self.refused, *self.outvoted}.union(*self.candidates.values())
+
+    @classmethod
+    def from_earlier_result(cls, metrics: Mapping[str, object]) -> "CalibTrials":
+        """Return the refusals of a result of version 0.6.0 or older, which has them only as text.
+
+        Examples
+        --------
+        >>> CalibTrials.from_earlier_result({"calibs_refused": "a: it adds structure"}).refused
+        {'a': 'it adds structure'}
+        """
+        entries = (entry.partition(": ") for entry in str(metrics.get(REFUSED_METRIC) or "").split("; "))
+        return cls(refused={calib_id: reason for calib_id, _, reason in entries if calib_id})
+
+
+def format_reasons(reasons: Mapping[str, str]) -> str:
+    """Return the text of a metric that lists calibs, from the reason for each id."""
+    return "; ".join(f"{calib_id}: {reason}" for calib_id, reason in reasons.items())
