@@ -23,7 +23,7 @@ BLURS = {
     "none": RADIUS == 0,
     "ring_fraction": (RADIUS > 9) & (RADIUS < 15),
     "trail_fraction": (X == 0) & (np.abs(Y) < 20),
-    "displaced_flux_fraction": (RADIUS == 0) + 0.5 * ((X == 20) & (Y == 15)),
+    "double_part": (RADIUS == 0) + 0.5 * ((X == 20) & (Y == 15)),
 }
 
 
@@ -60,11 +60,16 @@ def test_the_bulge_has_round_stars_and_the_noise_of_its_photons():
     assert 1 < metrics["sky_noise_e"] ** 2 / metrics["sky_crowding"] / metrics["sky_level_e"] < 2
 
 
-@pytest.mark.parametrize(
-    ("fault", "minimum"), [("ring_fraction", 0.5), ("trail_fraction", 0.5), ("displaced_flux_fraction", 0.2)]
-)
-def test_a_fault_is_found_in_the_bulge(fault, minimum):
-    assert measure_bulge(fault)[fault] > minimum
+@pytest.mark.parametrize("fault", ["ring_fraction", "trail_fraction", "double_part"])
+def test_a_fault_is_found_in_the_bulge(fault):
+    assert measure_bulge(fault)[fault] > 0.5
+
+
+def test_a_jump_in_the_bulge_has_its_length_and_short_bleeds_are_no_trails():
+    metrics = measure_bulge("double_part")
+    assert metrics["double_distance_arcsec"] == pytest.approx(5.0, abs=0.2)
+    assert metrics["bleed_level_e"] == pytest.approx(FULL_WELL_E)
+    assert metrics["n_trails"] == 0
 
 
 @pytest.mark.parametrize("period_px", [3, 40])

@@ -27,7 +27,7 @@ IMAGES = [
     ("MAX_HIT_FWHM_PX", 0, {"heavy hit": 1}, 3.0, 0, "no stars"),
     ("MAX_HIT_CHARGE_E", 0, {"round": 8}, 3.0, 0, "unconfirmed"),
     ("MIN_FAINT_NARROW_ARCSEC", 0, {"round": 8}, 0.6, 0, "no stars"),
-    ("MIN_BRIGHTNESS_RANGE", 0, {"strong hits": 8}, 3.0, 0, "unconfirmed"),
+    ("MIN_BRIGHTNESS_RANGE", 0, {"strong hits": 20}, 3.0, 0, "unconfirmed"),
     ("CORE_LEVEL", 1, {"hot": 12}, 3.0, 0, "no stars"),
     ("MIN_SKIRT", -inf, {"hot": 12}, 3.0, 0, "no stars"),
     ("MIN_RESOLVED_SKIRT", -inf, {"hot": 12}, 3.0, 0, "no stars"),

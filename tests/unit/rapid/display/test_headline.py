@@ -159,8 +159,8 @@ def test_missing_ccds_are_grouped_by_reason():
     ("control", "known", "unread"),
     [
         ({"pattern": "all", "shed_level": 0}, range(8), ["R22_S22"]),
-        ({"pattern": "all", "shed_level": 1}, range(8), []),
-        ({"pattern": "checkerboard"}, range(8), []),
+        ({"pattern": "all", "shed_level": 1}, range(8), ["R22_S22"]),
+        ({"pattern": "checkerboard"}, range(8), ["R22_S22"]),
         ({}, range(8), []),
         ({"pattern": "all"}, [], []),
     ],
