@@ -155,6 +155,14 @@ def report(system: System, exposure: StagedExposure, timing: Timing, case: str) 
     )
 
 
+def require_calibs(system: System, exposure: StagedExposure, records: list[CalibRecord]) -> None:
+    """Exit unless every calib was applied, because a job that refuses one does other work than the peers."""
+    results = system.results.results(exposure.planned.exposure_id)
+    applied = {calib_id for result in results for calib_id in result.provenance.calibs.values()}
+    if unused := sorted({record.calib_id for record in records} - applied):
+        raise SystemExit(f"{len(unused)} calibs were not applied, such as {unused[0]}. The times are not valid.")
+
+
 @contextmanager
 def keep_in_page_cache(store: CalibStore, results: ResultsStore, records: list[CalibRecord]) -> Iterator[None]:
     """Read the parts of the calibs that workers use, and keep them mapped: some virtual machines drop unused pages."""
@@ -194,6 +202,8 @@ def run_system(
                 wait_until_idle(system.supervisor)
                 timing = system.deliver(exposure)
             report(system, exposure, timing, case)
+            if case != CASES[0]:
+                require_calibs(system, exposure, records)
             cpu_s[case] = timing.cpu_s.total()
             evict_from_page_cache(system.raws)
     return cpu_s

@@ -90,7 +90,7 @@ class SharedPixelRaws:
     Attributes
     ----------
     pixel_donors
-        For each detector id, the detector whose pixels it gets.
+        For each detector id, the detector whose pixels it gets. A donor gets its own, so its calibs fit all that it serves.
     """
 
     def __init__(self, detector_ids: Iterable[int], n_distinct: int) -> None:
@@ -103,6 +103,7 @@ class SharedPixelRaws:
             n = max(1, round(n_distinct * len(group) / len(detectors)))
             rendered = group[:: max(1, len(group) // n)][:n]
             self.pixel_donors |= {detector.id: rendered[index % len(rendered)] for index, detector in enumerate(group)}
+            self.pixel_donors |= {donor.id: donor for donor in rendered}
         self._exposure_id = 0
         self._extensions: dict[int, bytes] = {}
 
