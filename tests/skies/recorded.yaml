@@ -40,6 +40,8 @@ college_mars:
   M42_30_1.FIT.gz: usable
 collimation_donut:
   file.fits: bad
+itelescope_no_stars:
+  untracked.fits: usable
 lco_asteroid_trails:
   neoexchange_banzai_test_frame.fits.fz: good
 lco_dark_u_sky:
