@@ -117,22 +117,23 @@ class RequestHarness:
         )
 
     async def take(
-        self, seq_num: int, image_type: str = "science", *, dispatch: bool = True, later=(), **fields
+        self, seq_num: int, image_type: str = "science", *, dispatch: bool = True, later=(), unread=(), **fields
     ) -> None:
         """Simulate the arrival of an exposure, and enqueue it as the head does."""
         info = self.info(seq_num, image_type, **fields)
-        for detector in self.camera.detectors:
+        read_out = [detector for detector in self.camera.detectors if detector.id not in unread]
+        for detector in read_out:
             of_detector = info.model_copy(update={"detector": detector.id, "detector_name": detector.name})
             raw = RawHeader(uri=f"/raws/{seq_num}/{detector.name}.fits", info=of_detector)
-            self.exposures.add(raw).read_out_names = frozenset(d.name for d in self.camera.detectors)
+            self.exposures.add(raw).read_out_names = frozenset(d.name for d in read_out)
         if dispatch:
-            raws = {d.id: f"/raws/{seq_num}/{d.name}.fits" for d in self.camera.detectors}
+            raws = {d.id: f"/raws/{seq_num}/{d.name}.fits" for d in read_out}
             await self.board.post(
                 BatchSpec(
                     key=BatchKey(exposure_id=info.exposure_id, pipeline=PIPELINE_BY_IMAGE_TYPE[image_type]),
                     camera=self.camera.name,
                     image_type=image_type,
-                    expected=self.camera.science_ids,
+                    expected=self.camera.science_ids - set(unread),
                     raws=raws,
                     superseded=dict.fromkeys(later, "not in pattern"),
                     info=info.to_stored(),
@@ -152,7 +153,7 @@ class RequestHarness:
         return job_ids
 
     async def work(
-        self, n_jobs: int | None = None, *, metrics=None, fail: dict[int, str] | None = None, amps=None
+        self, n_jobs: int | None = None, *, metrics=None, fail: dict[int, str] | None = None, amps=None, **fields
     ) -> list[str]:
         """Run jobs until none waits or the limit is reached, then run the due gathers. Return the jobs' ids."""
         worker = WorkerSpec(worker_id="w1", pools=("science", "build", "wavefront"))
@@ -166,7 +167,7 @@ class RequestHarness:
                 await self.board.fail(job, {"code": "payload_failed", "message": fail[job.detector], "retry": "never"})
                 continue
             metric_values = dict((metrics(job) if metrics else None) or {"psf_fwhm_arcsec": 0.8})
-            self.results.put_result(self.result(job, metric_values).model_copy(update={"amps": amps or {}}))
+            self.results.put_result(self.result(job, metric_values).model_copy(update={"amps": amps or {}, **fields}))
             await self.board.complete(job, metric_values)
         await self.gather()
         return done

@@ -9,6 +9,7 @@ from rapid.head.calibs.builds import CalibBuilder
 from rapid.stores.results.models import CalibRecord, CalibState
 from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
 from tests.support.waiting import TIMEOUT_S
+from tests.unit.rapid.board.requests.test_verify import make_build_result
 
 
 def add(stage, calib_id: str, **changes) -> CalibRecord:
@@ -78,6 +79,21 @@ async def test_a_build_reports_the_current_state_of_its_calib(stage):
     assert await build() == {"certified"}
     stage.results.set_calib_state(stage.camera.name, "mine", CalibState.REJECTED, author="me", reason="hot")
     assert await build() == {"rejected"}
+
+
+@pytest.mark.parametrize(("detectors", "not_tested"), [(None, ["R22_S22"]), (list(range(90, 98)), [])])
+async def test_a_build_does_not_pass_without_a_requested_ccd_that_was_not_read_out(stage, detectors, not_tested):
+    for seq_num in (1, 2):
+        await stage.take(seq_num, "bias", unread=[98])
+    await stage.work()
+
+    exposures = [exposure(1), exposure(2)]
+    request = await stage.client.request(exposures=exposures, combine="build_bias", detectors=detectors)
+    await stage.work_until("build_bias", verification=make_build_result().verification)
+
+    calib = (await request.wait(TIMEOUT_S)).calib
+    assert list(calib.not_tested) == not_tested
+    assert calib.passed is (not not_tested)
 
 
 async def test_a_dark_is_built_again_when_there_is_a_bias_for_it(stage):
