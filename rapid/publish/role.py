@@ -126,6 +126,8 @@ class Publisher:
         self._metrics = metrics or PublishMetrics()
         self._today = today or (lambda: load_camera(camera).day_obs_at(datetime.now(UTC)))
         self._last_event_id = "0-0"
+        self._handled_event_id = ""
+        self._is_making_reports = False
         self._problems: deque[str] = deque(maxlen=MAX_PROBLEMS)
         self._newest_day_obs: int | None = None
         self._changed_nights: set[int] = set()
@@ -145,6 +147,16 @@ class Publisher:
         """Record that a row was sent."""
         self._sent_rows.append(row)
         self._status_update_due.set()
+
+    async def list_pending(self) -> list[str]:
+        """Return what remains to be done for RubinTV's bucket. The sinks find their own work."""
+        if await self._job_queue.last_event_id() not in {self._handled_event_id, "0-0"} or not self.ready.is_set():
+            return ["has not handled the newest event"]
+        if self._changed_nights or self._is_making_reports:
+            return ["has not made the night's report"]
+        if self._outbox is not None and self._outbox.status.n_waiting:
+            return [f"has {self._outbox.status.n_waiting} messages waiting for RubinTV"]
+        return []
 
     async def run(self, stop: asyncio.Event) -> None:
         """Publish until ``stop`` is set, then send waiting messages for some more seconds."""
@@ -236,6 +248,7 @@ class Publisher:
                 await self._rebuild()
                 self.ready.set()
                 while True:
+                    self._handled_event_id = self._last_event_id
                     events = await self._job_queue.events(self._last_event_id, timeout_s=EVENT_READ_TIMEOUT_S)
                     outage.record_success()
                     if events:
@@ -369,6 +382,7 @@ class Publisher:
         finalised_nights: set[int] = set()
         while self._rubintv is not None:
             self._report_due.clear()
+            self._is_making_reports = True
             today = self._today()
             past_nights = {day for day in self._rubintv.nights if day < today} - finalised_nights
             for day_obs in sorted(self._changed_nights | past_nights, reverse=True):
@@ -382,6 +396,7 @@ class Publisher:
                     continue
                 if is_over:
                     finalised_nights.add(day_obs)
+            self._is_making_reports = False
             begin = time.monotonic()
             await wait_for_event(self._report_due, EVENT_READ_TIMEOUT_S)
             if self._changed_nights:

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.plugins import DESTINATIONS, list_entry_points, load_entry
+from rapid.base.runtime.plugins import DESTINATIONS, list_entry_points
 from rapid.base.runtime.tasks import background_tasks
 from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.board import AsyncJobQueue
@@ -18,18 +18,19 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, RapidError
-from rapid.publish.delivery import Delivery, ResultsDestination, close_destination, offer_night
+from rapid.publish.delivery import ResultsDestination, close_destination, offer_night
 from rapid.publish.former_queues import LegacyQueues
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
 from rapid.publish.pointing_offsets import PointingOffsetFiles
-from rapid.publish.role import LEASE_S, Publisher
+from rapid.publish.role import LEASE_S
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.publisher import BucketDestination, RubinTVPublisher
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import load_and_register_camera
+from rapid.system.publish_parts import REAL_PARTS, PublishParts
 from rapid.system.role_settings import has_destinations
 from rapid.system.settings import RoleSettings
 from rapid.system.starting import open_async_job_queue, open_with_retries, run_with_health, stop_on_signals
@@ -75,13 +76,16 @@ def _make_rubintv(
     metrics: PublishMetrics,
     witness: "_WitnessDetector",
     leadership: Leadership | None = None,
+    parts: PublishParts = REAL_PARTS,
 ) -> tuple[RubinTVPublisher | None, Outbox | None]:
     if not settings.publish_rubintv:
         return None, None
     bucket = open_products(settings.publish_rubintv)
     may_send = (lambda: True) if leadership is None else leadership.is_held
     max_age_s = settings.publish_max_age_s
-    outbox = Outbox(BucketDestination(bucket), max_age_s=max_age_s, metrics=metrics, may_send=may_send)
+    outbox = parts.make_bucket_outbox(
+        BucketDestination(bucket), max_age_s=max_age_s, metrics=metrics, may_send=may_send
+    )
     links = {}
     if settings.publish_display_url:
         links["This night on our own display"] = settings.publish_display_url.rstrip("/") + NIGHT_PAGE
@@ -98,7 +102,9 @@ def _make_rubintv(
     return publisher, outbox
 
 
-def _make_destinations(settings: RoleSettings, camera: Camera, results: ResultsStore) -> Iterator[ResultsDestination]:
+def _make_destinations(
+    settings: RoleSettings, camera: Camera, results: ResultsStore, parts: PublishParts = REAL_PARTS
+) -> Iterator[ResultsDestination]:
     """Yield the configured destinations of results, other than RubinTV."""
     from rapid.publish.metric_stores.destination import MetricDestination
     from rapid.system.metric_sinks import open_sinks
@@ -110,10 +116,10 @@ def _make_destinations(settings: RoleSettings, camera: Camera, results: ResultsS
     if settings.publish_butler:
         yield _make_butler(settings, camera, results)
     if settings.publish_aos:
-        yield _make_active_optics(settings, camera)
+        yield _make_active_optics(settings, camera, parts)
     yield from map(MetricDestination, open_sinks(settings).values())
     if settings.has_duty(Duty.METRICS):
-        yield from (load_entry(DESTINATIONS, name)() for name in list_entry_points(DESTINATIONS))
+        yield from map(parts.make_plugin, list_entry_points(DESTINATIONS))
 
 
 def _make_consdb(settings: RoleSettings, camera: Camera) -> ResultsDestination:
@@ -152,14 +158,10 @@ def _make_butler(settings: RoleSettings, camera: Camera, results: ResultsStore) 
     )
 
 
-def _make_active_optics(settings: RoleSettings, camera: Camera) -> "ActiveOptics":
+def _make_active_optics(settings: RoleSettings, camera: Camera, parts: PublishParts = REAL_PARTS) -> "ActiveOptics":
     """Return the Butler repository from which the active optics system (MTAOS) reads; the Butler must be installed."""
-    from rapid.outside.butler.lazy_import import daf_butler
-    from rapid.publish.active_optics import ActiveOptics
-
-    daf_butler()  # raises `ConfigurationError` if the Butler is not installed
     chain = settings.publish_aos_chain or f"{camera.name}/runs/quickLook"
-    return ActiveOptics(
+    return parts.make_active_optics(
         settings.publish_aos, chain, open_products(settings.products), set_point=settings.publish_aos_set_point
     )
 
@@ -256,7 +258,9 @@ def _make_max_age_options(settings: RoleSettings) -> dict[str, Any]:
     return {} if max_age_s == RoleSettings.model_fields["publish_max_age_s"].default else {"max_age_s": max_age_s}
 
 
-async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None) -> None:
+async def run_publish(
+    settings: RoleSettings, stop: asyncio.Event | None = None, *, parts: PublishParts = REAL_PARTS
+) -> None:
     """Run the publish role."""
     from rapid.base.runtime.served_metrics import get_served_metrics
     from rapid.system.alerts import make_alert_senders
@@ -275,26 +279,26 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
         await open_with_retries(job_queue.load_lua_functions, stop)
         name = settings.process_name("publish")
         leadership = Leadership(job_queue, name, role="publish", ttl_s=LEASE_S)
-        rubintv, outbox = _make_rubintv(settings, camera, results, metrics, witness, leadership)
+        rubintv, outbox = _make_rubintv(settings, camera, results, metrics, witness, leadership, parts)
         legacy_queues = LegacyQueues(
             job_queue, results, settings.sinks_folder, camera=camera.name, n_nights=settings.publish_nights
         )
         deliver = partial(
-            Delivery,
+            parts.make_delivery,
             results=results,
             camera=camera.name,
             former=legacy_queues,
             metrics=metrics,
             may_send=leadership.is_held,
         )
-        destinations = list(_make_destinations(settings, camera, results))
+        destinations = list(_make_destinations(settings, camera, results, parts))
         deliveries = [
             *(deliver(destination, **_make_max_age_options(settings)) for destination in destinations),
             *map(deliver, make_mount_motion(settings, job_queue, results, camera=camera.name)),
         ]
         alert_senders = make_alert_senders(settings, results, camera=camera.name, may_send=leadership.is_held)
         alert_senders = alert_senders if settings.has_duty(Duty.ALERTS) else []
-        publisher = Publisher(
+        publisher = parts.make_publisher(
             name,
             job_queue,
             results,

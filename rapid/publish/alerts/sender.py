@@ -138,6 +138,10 @@ class AlertSender(StoredMessageSender):
                 self.outbox.enqueue(message)
         return len(all_due)
 
+    def count_due(self) -> int:
+        """Return the number of alerts about which the receiver lacks a notification. This call blocks."""
+        return len(self._list_due())
+
     @property
     def status(self) -> DestinationStatus:
         """The current state of the receiver."""
