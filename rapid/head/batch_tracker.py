@@ -18,6 +18,7 @@ from rapid.definitions.pipeline.models import Pipeline
 from rapid.stores.exclusions.decide import ExcludedComponents, merge_config
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
+from rapid.stores.results.provenance import format_detector_ranges
 from rapid.stores.results.store import ResultsStore
 
 REQUEUED_GATHER_TIMEOUT_MS = 60_000
@@ -117,6 +118,10 @@ class BatchTracker:
 
     async def enqueue(self, spec: BatchSpec) -> PostReceipt:
         """Enqueue a batch or extend it. Raises `RefusedError` if another head is the leader."""
+        if "pattern" in spec.control:
+            # Once the backlog is done, nothing else shows which detectors were left to it.
+            backlog = format_detector_ranges(spec.superseded) or "none"
+            spec = spec.model_copy(update={"control": {"backlog": backlog, **spec.control}})
         return await self.job_queue.post(spec, fencing_token=self._fencing_token)
 
     async def redo(self, key: BatchKey, raws: Mapping[int, str]) -> int | RedoSkipped:
