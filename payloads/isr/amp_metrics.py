@@ -21,6 +21,9 @@ from payloads.isr.statistics import measure_levels, measure_region
 from payloads.mask import SAT
 from payloads.plugin import Frame, Metric
 
+N_VARIANCE_SAMPLES = 31
+"""Number of samples of the variance along each axis. It is a prime, so that they avoid the edges of amplifiers."""
+
 
 def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded_amps: Mapping[str, str]) -> None:
     """Fill in the metrics of the frame and its amplifiers, and mask saturated and dead amplifiers.
@@ -81,8 +84,18 @@ def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded_am
             "n_suspect": int(total_flag_counts[SUSPECT_COUNT_INDEX]),
             "n_bad": int(total_flag_counts[BAD_COUNT_INDEX]),
             "n_calibs": len(frame.calib_ids),
+            "variance_floor": float(np.mean(inputs.noise_variance)),
+            "variance_level": _measure_variance_level(planes.variance),
         }
     )
+
+
+def _measure_variance_level(variance: NDArray[np.float32]) -> float | None:
+    """Return the median of a variance plane on a coarse grid; None if it has no finite value there."""
+    row_step, column_step = (max(size // N_VARIANCE_SAMPLES, 1) for size in variance.shape)
+    sample = variance[::row_step, ::column_step]
+    finite = sample[np.isfinite(sample)]
+    return quantiles.median(finite) if len(finite) else None
 
 
 def _mask_saturated_amps(

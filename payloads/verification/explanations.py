@@ -103,16 +103,21 @@ _EXPLANATIONS = {
 
 
 class Fault(NamedTuple):
-    """A physical fault, and what to do about it."""
+    """A physical fault, and what to do about it. Its code stays the same if its texts are reworded."""
 
+    code: str
     name: str
     action: str
 
 
-_DEAD = Fault("Dead amplifier", "Repeat the exposure. If it fails again, report the amplifier to camera support.")
-_STRAY_LIGHT = Fault("Light leak or warm sensor", _CHECK_DARKNESS)
-_UNEVEN_LIGHT = Fault("Shaded or unevenly lit flat", "Check the dome, the screen and the lamp, then repeat the flats.")
-_CHANGED_GAIN = Fault("Changed gain", _CHECK_ELECTRONICS)
+_DEAD = Fault(
+    "dead", "Dead amplifier", "Repeat the exposure. If it fails again, report the amplifier to camera support."
+)
+_STRAY_LIGHT = Fault("stray_light", "Light leak or warm sensor", _CHECK_DARKNESS)
+_UNEVEN_LIGHT = Fault(
+    "uneven_light", "Shaded or unevenly lit flat", "Check the dome, the screen and the lamp, then repeat the flats."
+)
+_CHANGED_GAIN = Fault("changed_gain", "Changed gain", _CHECK_ELECTRONICS)
 
 MIN_LIVE_RATIO = -0.9
 """Value of the test RATIO below which an amplifier shows no light."""
@@ -152,9 +157,13 @@ def name_fault(result: TestResult, kind: str, *, is_widespread: bool) -> Fault |
     if result.outcome is not Outcome.FAIL or result.value is None or kind not in _EXPLAINED_KINDS:
         return None
     if result.test == "READ_NOISE":
-        return _DEAD if result.value < 1.0 else Fault("Noisy amplifier", _EXPLANATIONS["READ_NOISE"].action)
+        return _DEAD if result.value < 1.0 else Fault("noisy", "Noisy amplifier", _EXPLANATIONS["READ_NOISE"].action)
     if result.test in {"MEAN", "DARK_CURRENT"}:
-        return _STRAY_LIGHT if is_widespread and result.value > 0 else Fault("Changed bias level", _CHECK_ELECTRONICS)
+        return (
+            _STRAY_LIGHT
+            if is_widespread and result.value > 0
+            else Fault("changed_bias", "Changed bias level", _CHECK_ELECTRONICS)
+        )
     if kind != "flat":
         return None
 

@@ -117,14 +117,16 @@ def _explain_main_test(
     worst = max((result for result in results if result.test == test), key=_measure_excess)
 
     finding, action = explain_test(worst, verdict.kind)
+    cause = test
     if fault := name_fault(worst, verdict.kind, is_widespread=_is_widespread(worst, verifications)):
         finding, action = f"{fault.name}. {finding}", fault.action
+        cause = f"{test} {fault.code}"
     has_several_amps = len(camera.detectors[0].amps) > 1
     names = (worst.detector if len(camera.detectors) > 1 else None, worst.amp if has_several_amps else None)
     location = " ".join(filter(None, names))
     if location:
         finding += f" in {location}" + (f", and similarly in {count - 1} more" if count > 1 else "")
-    return {"verify_finding": finding, "verify_action": action}
+    return {"verify_finding": finding, "verify_cause": cause, "verify_action": action}
 
 
 def _is_widespread(result: TestResult, verifications: Sequence[Verification]) -> bool:

@@ -36,6 +36,7 @@ _TEXT_METRICS = {
     "verify_failures",
     "verify_warnings",
     "verify_finding",
+    "verify_cause",
     "verify_action",
     "calib_change",
 }

@@ -264,6 +264,7 @@ metrics:
   verify_failures: {title: Tests failed, description: "The tests that failed."}
   verify_warnings: {title: Test warnings, description: "The tests that warned, and how often."}
   verify_finding: {title: Main test result, description: "The fault and the test that shows it best, with its worst value and its limit."}
+  verify_cause: {title: Main test and its fault, description: "The name of that test, and the code of the fault that it indicates, if any."}
   verify_action: {title: Action for the failed test, description: "What to do about that test if it failed."}
 
   # Instrument signature removal
@@ -278,6 +279,8 @@ metrics:
   image_median_*: {title: Image median, decimals: 1, description: "Median of all pixels."}
   image_stdev_*: {title: Scatter of all pixel values, decimals: 2, description: "Scatter of all pixels."}
   image_max_*: {title: Image maximum, decimals: 0, description: "Maximum of all pixels."}
+  variance_floor: {title: Variance without light, unit: "", decimals: 2, description: "Variance that the read noise and the calibs give a pixel, in the square of the image's unit."}
+  variance_level: {title: Variance after ISR, unit: "", decimals: 2, description: "Median of the variance plane, in the square of the image's unit."}
   n_suspect: {title: Pixels above the linear range, description: "Number of pixels above the linear range of an amplifier."}
   n_bad_px: {title: Masked pixels, description: "Number of pixels that were ignored when the stars were measured, such as defects and cosmic rays."}
   n_calibs: {title: Number of calibs applied, description: "Number of calibs that were applied."}

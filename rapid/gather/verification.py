@@ -19,7 +19,7 @@ class VerificationStep:
     """The summary step that adds the verification result.
 
     It adds the metrics ``verify_outcome``, ``verify_n_amps``, ``verify_n_failed_amps``, ``verify_failures`` and
-    ``verify_warnings``; unless all tests pass, also ``verify_finding`` and ``verify_action``. It adds the products
+    ``verify_warnings``; unless all tests pass, also ``verify_finding``, ``verify_cause`` and ``verify_action``. It adds the products
     ``verification`` (JSON) and ``verification_yaml`` (as Rubin's cp_verify writes it).
     Both products contain the exposure's verdict. The JSON also has the values of every amplifier, under ``DETECTORS``.
 
