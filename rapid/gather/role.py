@@ -80,6 +80,7 @@ class Gatherer:
         metrics: GatherMetrics | None = None,
         lease_ms: int = GATHER_LEASE_MS,
         requirements: Path | None = None,
+        draws_mosaics: bool = True,
     ) -> None:
         self._metrics = metrics or get_served_metrics(GatherMetrics)
         self._id = gatherer_id
@@ -87,7 +88,12 @@ class Gatherer:
         self._results = results
         self._products = products
         self._summary_maker = SummaryMaker(
-            results, products, steps=steps, pairing_steps=pairing_steps, requirements=requirements
+            results,
+            products,
+            steps=steps,
+            pairing_steps=pairing_steps,
+            requirements=requirements,
+            draws_mosaics=draws_mosaics,
         )
         self._on_stop = on_stop
         self._on_summary = on_summary

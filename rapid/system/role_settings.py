@@ -178,6 +178,10 @@ class RoleSettings(Settings, DisplayOptions):
         default=True,
         description="Whether gathers make plots, visit tables and movies. Most replays make them only if this is set.",
     )
+    draw_mosaics: bool = Field(
+        default=True,
+        description="Whether gathers draw mosaics. A replay draws them if it draws plots, or if this is set.",
+    )
     movie_period_s: float = Field(
         default=600.0, gt=0, description="Interval between updates of the current night's movie and statistics [s]."
     )

@@ -320,6 +320,7 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
             on_stop=wavefront.stop,
             on_summary=plot_queue.enqueue,
             lease_ms=settings.gather_lease_ms,
+            draws_mosaics=settings.draw_mosaics,
             requirements=check_requirements(settings),
         )
         ready.set()
