@@ -45,6 +45,7 @@ class KeySpec:
             "REQUEST": r"\d+-\d+",
             "GROUP": r".+",
             "EXPOSURE": r"\d+(\.\w+)?",
+            "DAY": r"\d+",
         }.items():
             text = text.replace(placeholder, expression)
         return re.compile(text)
