@@ -9,6 +9,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from typing import TYPE_CHECKING, TypeVar
 
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.stack_dumps import dump_stacks_on_signal
 from rapid.base.runtime.store_probe import StoreProbe, exit_if_store_is_unresponsive
 from rapid.base.runtime.tasks import background_tasks
 from rapid.board.dispatch.address_watch import watch_address
@@ -69,6 +70,7 @@ def stop_on_signals(*, timeout_s: float | None = None) -> asyncio.Event:
     for number in (signal.SIGTERM, signal.SIGINT):
         loop.add_signal_handler(number, on_signal)
     stop_with_supervisor(stop)
+    dump_stacks_on_signal()
     return stop
 
 

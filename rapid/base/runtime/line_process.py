@@ -20,6 +20,7 @@ from rapid.base.runtime.low_priority_timeout import wait_allowing_for_load
 from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.base.runtime.process_start import SINGLE_THREAD_ENV, end_startup
 from rapid.base.runtime.reply_timeout import reply_timeout
+from rapid.base.runtime.stack_dumps import dump_stacks_on_signal
 from rapid.base.runtime.standby import Command, Standby, take_standby
 from rapid.errors import RapidError, Retry
 
@@ -276,6 +277,7 @@ def open_reply_pipe(delays: DelayWatcher | None = None) -> Iterator[Callable[[st
     os.dup2(2, 1)  # printed output goes to the log
     signal.signal(signal.SIGINT, signal.SIG_IGN)  # The parent ends this process.
     adopt_descendants()
+    dump_stacks_on_signal()
     threading.Thread(target=end_with_parent, name="parent", daemon=True).start()
     with (
         contextlib.suppress(BrokenPipeError),
