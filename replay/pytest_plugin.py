@@ -1,6 +1,6 @@
 """The fixture and marker ``rapid_night``, which play a small night through the real system to test a payload.
 
-pytest finds it when Rapid Analysis is installed. Head, workers, gather and a Valkey are separate processes in the
+pytest finds it when Rapid Analysis is installed. The roles and a Valkey are separate processes in the
 test's temporary folder. A payload given to the marker is registered only for them. See docs/howto/replay.md.
 """
 
@@ -119,6 +119,7 @@ class PlayedNight:
         from rapid.errors import RapidError
         from replay.checking.expected_results import accept_replay, check_replay
         from replay.checking.report import render_html, render_text
+        from replay.recording.pictures import draw_pictures
 
         __tracebackhide__ = True
         source = expected or self.recording.source
@@ -136,6 +137,10 @@ class PlayedNight:
             raise AssertionError(f"{error.message}. {advice}") from None
 
         if report.is_inconclusive or not report.is_good:
+            lacking = {now.exposure for _, now in report.changed_verdicts} - {
+                one.exposure for one in self.recording.pictures
+            }
+            self.recording.pictures += draw_pictures(self.folder / "data", self.recording.manifest.camera, lacking)
             (self.folder / REPORT_FILE).write_text(render_html(report), encoding="utf-8")
             raise AssertionError(f"{render_text(report)}\n\nThe report is {self.folder / REPORT_FILE}. {advice}")
         for note in report.notes:
@@ -224,11 +229,21 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
         pytest.fail(f"{MARKER}: {error}", pytrace=False)
     with closing(open_results(str(folder / "data" / "results.sqlite"))) as results:
         failures = results.failures(replayed.manifest.camera, limit=1000)
-    violations = {name: problems for name, problems in replayed.manifest.invariants.items() if problems}
-    if violations and options["strict"]:
-        text = "\n".join(f"{name}: {problem}" for name, problems in violations.items() for problem in problems)
-        pytest.fail(f"{MARKER}: the system violated invariants\n{text}", pytrace=False)
+    if options["strict"] and any(replayed.manifest.invariants.values()):
+        pytest.fail(f"{MARKER}: the system violated invariants\n{_describe_violations(night, replayed)}", pytrace=False)
     return PlayedNight(replayed, failures, folder, pipeline, replayed.exposures)
+
+
+def _describe_violations(night: "Recording", replayed: "Recording") -> str:
+    """Return the broken invariants. If the night has results, add the other differences, which may have other causes."""
+    from replay.checking.expected_results import check_replay
+    from replay.checking.report import render_text
+    from replay.recording.models import PLAYED
+
+    if night.source is not None and night.summaries:
+        return render_text(check_replay(night.source, replayed))
+    violations = {PLAYED: [], **replayed.manifest.invariants}
+    return "\n".join(f"{name}: {problem}" for name, problems in violations.items() for problem in problems)
 
 
 def _load_night(definitions: Path, monkeypatch: pytest.MonkeyPatch, options: Mapping[str, Any]) -> "Recording":

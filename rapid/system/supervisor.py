@@ -21,6 +21,7 @@ from pathlib import Path
 from pydantic import SecretStr
 
 from rapid.base.runtime.backoff import backoff_delay
+from rapid.base.runtime.descendants import kill_descendants, kill_group
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.process_start import is_starting
 from rapid.base.runtime.standby import Command, Standby, can_fork, fork_standbys, release_standbys, take_standby
@@ -76,6 +77,7 @@ class RoleProcess:
 
     name: str
     arguments: list[str]
+    module: str = "rapid"
     process: subprocess.Popen[str] | Standby | None = None
     restarts: int = 0
     started: float = 0.0
@@ -104,6 +106,8 @@ class Supervisor:
         default is one for each additional pool in this camera's pipelines (`rapid.system.pools`).
     embedded
         Start a Valkey server in the data folder. If false, the setting ``redis_url`` is used.
+    publisher_module
+        A module to run in place of `rapid publish`, whether the settings name a destination or not.
     backoff_s, max_backoff_s
         Initial and maximum delay before a role that has exited is restarted [s].
 
@@ -128,7 +132,7 @@ class Supervisor:
         pool_workers: Mapping[str, int] | None = None,
         embedded: bool = True,
         with_display: bool = True,
-        with_publisher: bool = True,
+        publisher_module: str = "",
         backoff_s: float = INITIAL_BACKOFF_S,
         max_backoff_s: float = MAX_BACKOFF_S,
     ) -> None:
@@ -142,11 +146,13 @@ class Supervisor:
         names = [*_make_process_names("head", n_heads), *_make_process_names("gather", n_gathers)]
         if with_display:
             names.append("display")
-        if with_publisher and has_destinations(settings):
+        if not publisher_module and has_destinations(settings):
             names.append("publish")
         if needs_ingest(settings):
             names.append("ingest")
         self._roles = [RoleProcess(name, [name.split("-")[0]]) for name in names]
+        if publisher_module:
+            self._roles.append(RoleProcess("publish", ["publish"], publisher_module))
         dedicated = (
             find_dedicated_pools(default_pipeline_registry(), camera=settings.camera)
             if pool_workers is None
@@ -346,7 +352,7 @@ class Supervisor:
             # In a session of its own, so that Ctrl-C goes only to the supervisor, which stops the roles in order.
             if (standby := take_standby()) is not None:
                 n_children = int(role.arguments[0] in ROLES_WITH_A_CHILD and not has_secrets(os.environ))
-                command = Command("rapid", role.arguments, environment, has_own_session=True, n_standbys=n_children)
+                command = Command(role.module, role.arguments, environment, has_own_session=True, n_standbys=n_children)
                 read_end, write_end = os.pipe()
                 standby.stdout = os.fdopen(read_end)
                 with os.fdopen(write_end, "w"):
@@ -354,7 +360,7 @@ class Supervisor:
                 role.process = standby
             else:
                 role.process = self.start_process(
-                    [sys.executable, "-P", "-m", "rapid", *role.arguments],
+                    [sys.executable, "-P", "-m", role.module, *role.arguments],
                     env=environment,
                     pass_fds=pass_fds,
                     stdin=subprocess.DEVNULL,
@@ -446,6 +452,16 @@ class Supervisor:
         for role in roles:
             role.is_stop_expected = True
         self._terminate(roles)
+
+    def kill_roles(self) -> None:
+        """Kill the roles and their children for good, so that `stop` need not wait for one that hangs."""
+        with self._start_lock:
+            for role in self._roles:
+                role.is_retired = True
+        for name, pid in self.processes().items():
+            if name != VALKEY:
+                kill_descendants(pid)
+                kill_group(pid)
 
     def stop(self) -> None:
         """Ask every role to drain, wait for them to exit, and stop Valkey."""

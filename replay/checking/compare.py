@@ -13,15 +13,19 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from rapid.board.requests.models import PROMPT, RequestState
+from rapid.definitions.metrics import split_metric_name
 from rapid.errors import ConfigurationError
 from rapid.stores.results.models import Scalar
 from replay.checking.compare_outcomes import compare_outcomes, compare_verdicts
-from replay.checking.compare_outputs import compare_outputs, find_other_choices, find_skipped_exposures
-from replay.checking.findings import VERDICT_KINDS, Finding, FindingKind
+from replay.checking.compare_outputs import compare_outputs, find_skipped_exposures
+from replay.checking.findings import ISR_METRIC, VERDICT_KINDS, Finding, FindingKind, Stage, describe_change
 from replay.checking.same_requests import ComparableRuns, RequestPair, comparable_runs, pair_requests
+from replay.checking.sentences import quote_difference, texts_agree
 from replay.checking.tolerances import Tolerance, Tolerances
+from replay.checking.unrepeated import UNFINISHED_BACKLOG, Batch, Unrepeated, find_other_choices, find_unrepeated
 from replay.recording.dead_letters import find_unreproduced_errors
-from replay.recording.models import APPLIED_CALIBS, RecordedSummary, Recording, ResultTable
+from replay.recording.events import RequestEvent
+from replay.recording.models import APPLIED_CALIBS, SELECTION, RecordedSummary, Recording, ResultTable
 
 
 @dataclass
@@ -65,6 +69,7 @@ class CheckReport:
     findings: list[Finding] = field(default_factory=list)
     differences: dict[str, MetricDifferences] = field(default_factory=dict)
     runs: ComparableRuns = field(default_factory=lambda: comparable_runs(()))
+    unrepeated: Unrepeated = field(default_factory=Unrepeated)
     n_values: int = 0
     latencies: list[tuple[str, float, float]] = field(default_factory=list)
     """For each exposure: its name, and the seconds from the last raw to the summary in the recording and the replay."""
@@ -97,18 +102,15 @@ class CheckReport:
         """Whether what has left the system is compared too."""
         return self.compares_outcomes and bool(self.expected.outputs and self.actual.outputs)
 
-    def add(self, kind: FindingKind, where: str, message: str, excess: float = 0.0, *, topic: str = "") -> None:
+    def add(self, kind: FindingKind, where: str, message: str, excess: float = 0.0, **details: Any) -> None:
         """Record a finding."""
-        self.findings.append(Finding(kind, where, message, excess, topic))
+        self.findings.append(Finding(kind, where, message, excess, **details))
 
     def count(self) -> dict[str, int]:
         """Return how many findings of each kind there are."""
         counts = Counter(finding.kind for finding in self.findings)
         return {kind.value: counts[kind] for kind in FindingKind if kind in counts}
 
-
-Batch = tuple[int, str, str]
-"""Exposure, name of the run, pipeline."""
 
 T = TypeVar("T", RecordedSummary, ResultTable)
 
@@ -142,15 +144,20 @@ def compare_recordings(
     )
     pairs = pair_requests(expected.events, actual.events)
     report.runs = comparable_runs(pairs)
+    report.unrepeated = find_unrepeated(expected, actual, report.runs)
+    skipped = report.unrepeated.exposures | find_skipped_exposures(expected, actual, effective_tolerances)
+
     report.findings += _compare_exposures(report, effective_tolerances)
     _compare_summaries(report, effective_tolerances)
     _compare_results(report, effective_tolerances)
     _compare_requests(report, effective_tolerances, pairs)
     if report.compares_outcomes and expected.outcome and actual.outcome:
-        report.findings += compare_outcomes(expected.outcome, actual.outcome)
+        report.findings += compare_outcomes(
+            expected.outcome, actual.outcome, with_alerts=not report.unrepeated.has_other_verdicts
+        )
     if report.compares_outputs:
-        report.findings += compare_outputs(expected, actual, effective_tolerances)
-    report.notes += _list_omissions(report, effective_tolerances)
+        report.findings += compare_outputs(expected, actual, effective_tolerances, skipped)
+    report.notes += _list_omissions(report, skipped)
     report.findings += _compare_incidents(expected, actual)
     _compare_latencies(report, effective_tolerances)
     report.invariants = dict(actual.manifest.invariants)
@@ -162,22 +169,30 @@ def compare_recordings(
     return report
 
 
-def _list_omissions(report: CheckReport, tolerances: Tolerances) -> Iterator[str]:
-    """Yield what the recording lacks, and which of its values no replay can repeat."""
+def _list_omissions(report: CheckReport, skipped: set[int]) -> Iterator[str]:
+    """Yield what the recording lacks, and which of its values the replay has not repeated."""
     expected = report.expected
     if (expected.outcome is None) != (report.actual.outcome is None) and expected.manifest.incident is None:
         yield "grades, alerts, calibs and tables were not compared, because one of the recordings has only metrics"
     if report.compares_outcomes and not report.compares_outputs:
-        yield "what is sent to other systems was not compared, because one of the recordings is too old to have it"
+        yield "what is sent to other systems was not compared, because one of the recordings lacks it"
+    if report.compares_outputs and not any(table.destination == SELECTION for table in expected.outputs):
+        yield "the selected CCDs were not compared, because the recorded head has not stored them"
     if report.compares_outputs and (exposures := find_other_choices(expected, report.actual)):
         yield f"the selected CCDs of {_format_numbers(exposures)} were not compared, because the pattern or load differs"
-    if report.compares_outputs and (exposures := find_skipped_exposures(expected, report.actual, tolerances)):
-        yield f"the outputs of {_format_numbers(exposures)}, and the details of later alerts, were not compared"
+    if report.compares_outputs and skipped:
+        yield f"the outputs of {_format_numbers(skipped)}, and the details of later alerts, were not compared"
     for name in expected.inputs.not_recorded if expected.inputs else ():
         yield f"the recording lacks {name}"
-    for reason in sorted({summary.not_repeatable for summary in expected.summaries} - {""}):
-        exposures = {summary.exposure for summary in expected.summaries if summary.not_repeatable == reason}
+
+    unrepeated = report.unrepeated
+    for reason in sorted(set(unrepeated.reasons.values())):
+        exposures = {exposure for (exposure, _, _), why in unrepeated.reasons.items() if why == reason}
         yield f"the values of {_format_numbers(exposures)} were not compared, because {reason}"
+    if unrepeated.dependants:
+        yield f"the verdicts and fits of {_format_numbers(unrepeated.dependants)} were not compared, because the exposures on which they rest may differ"
+    if unrepeated.has_other_verdicts:
+        yield "the list of alerts was not compared, because it rests on those"
 
 
 def _validate_tolerance_names(expected: Recording, tolerances: Tolerances) -> None:
@@ -248,6 +263,8 @@ def _compare_summaries(report: CheckReport, tolerances: Tolerances) -> None:
     for batch in sorted(recorded.keys() & replayed.keys()):
         recorded_summary, replayed_summary = recorded[batch], replayed[batch]
         location = _format_batch(batch)
+        if report.unrepeated.reasons.get(batch) == UNFINISHED_BACKLOG:
+            continue
         if recorded_summary.is_complete and not replayed_summary.is_complete:
             report.add(
                 FindingKind.INCOMPLETE,
@@ -272,9 +289,21 @@ def _compare_summaries(report: CheckReport, tolerances: Tolerances) -> None:
         if tolerances.versions and recorded_summary.n_versions != replayed_summary.n_versions:
             message = f"{replayed_summary.n_versions} summaries instead of {recorded_summary.n_versions}"
             report.add(FindingKind.VERSIONS, location, message)
-        if not recorded_summary.not_repeatable:
-            _compare_values(report, tolerances, location, recorded_summary.metrics, replayed_summary.metrics)
-            _compare_verdict(report, tolerances, location, recorded_summary, replayed_summary)
+        if batch not in report.unrepeated.reasons:
+            _compare_summary_values(report, tolerances, location, recorded_summary, replayed_summary)
+
+
+def _compare_summary_values(
+    report: CheckReport, tolerances: Tolerances, location: str, recorded: RecordedSummary, replayed: RecordedSummary
+) -> None:
+    metrics = recorded.metrics
+    if recorded.exposure in report.unrepeated.exposures:
+        tables = (table for table in report.expected.results if table.exposure == recorded.exposure)
+        measured = {name for table in tables for name in table.metrics}
+        metrics = {name: value for name, value in metrics.items() if split_metric_name(name)[0] in measured}
+    else:
+        _compare_verdict(report, tolerances, location, recorded, replayed)
+    _compare_values(report, tolerances, location, metrics, replayed.metrics, stage=Stage.SUMMARY)
 
 
 def _compare_verdict(
@@ -288,7 +317,7 @@ def _compare_verdict(
         report.findings.append(finding)
         if finding.kind in VERDICT_KINDS:
             report.changed_verdicts.append((recorded, replayed))
-    _compare_values(report, tolerances, location, recorded.checks, replayed.checks)
+    _compare_values(report, tolerances, location, recorded.checks, replayed.checks, stage=Stage.VERDICT)
 
 
 def _format_numbers(ids: Iterable[int]) -> str:
@@ -299,7 +328,6 @@ def _format_numbers(ids: Iterable[int]) -> str:
 
 def _compare_results(report: CheckReport, tolerances: Tolerances) -> None:
     recorded, replayed = _select_result_tables(report, tolerances)
-    summaries, _ = _select_summaries(report, tolerances)
     for batch in sorted(recorded):
         recorded_table, replayed_table = recorded[batch], replayed.get(batch)
         location = _format_batch(batch)
@@ -308,15 +336,17 @@ def _compare_results(report: CheckReport, tolerances: Tolerances) -> None:
             report.add(FindingKind.MISSING_DETECTOR, location, f"no result of {_format_numbers(missing)}")
         if replayed_table is None:
             continue
-        if not tolerances.extra and (extra := present - set(recorded_table.detectors)):
+        allows_extra = tolerances.extra or report.unrepeated.reasons.get(batch) == UNFINISHED_BACKLOG
+        if not allows_extra and (extra := present - set(recorded_table.detectors)):
             report.add(FindingKind.EXTRA_DETECTOR, location, f"results of {_format_numbers(extra)}")
-        if batch not in summaries or not summaries[batch].not_repeatable:
+        if batch not in report.unrepeated.reasons:
             _compare_rows(report, tolerances, location, recorded_table, replayed_table)
 
 
 def _compare_rows(
     report: CheckReport, tolerances: Tolerances, batch_name: str, recorded: ResultTable, replayed: ResultTable
 ) -> None:
+    stage = Stage.CALIBS if "calib_id" in recorded.metrics else Stage.MEASUREMENT
     for detector in sorted(set(recorded.detectors) & set(replayed.detectors)):
         location = f"{batch_name} detector {detector}"
         recorded_row = _read_row(recorded, detector, with_details=report.compares_outcomes)
@@ -325,8 +355,10 @@ def _compare_rows(
         then = recorded_row.pop(APPLIED_CALIBS, None) or "no calib"
         now = replayed_row.pop(APPLIED_CALIBS, None) or "no calib"
         if now != then:
-            report.add(FindingKind.CALIB, location, f"processed with {now} instead of {then}")
-        _compare_values(report, tolerances, location, recorded_row, replayed_row)
+            report.add(
+                FindingKind.CALIB, location, f"processed with {now} instead of {then}", math.inf, made_in=Stage.ISR
+            )
+        _compare_values(report, tolerances, location, recorded_row, replayed_row, stage=stage)
 
 
 def _read_row(table: ResultTable, detector: int, *, with_details: bool) -> dict[str, Scalar]:
@@ -341,6 +373,8 @@ def _compare_values(
     owner: str,
     recorded_metrics: Mapping[str, Scalar],
     replayed_metrics: Mapping[str, Scalar],
+    *,
+    stage: Stage,
 ) -> None:
     """Compare values by name. In a name such as ``amplifier C00/gain``, the last part is the metric."""
     for path, expected in recorded_metrics.items() if report.has_compared_metrics else ():
@@ -352,23 +386,41 @@ def _compare_values(
         if tolerance is None or is_sentence:
             continue
         report.n_values += 1
-        if expected is None and actual is None:
+
+        if _is_number(expected) and _is_number(actual):
+            differences = report.differences.setdefault(metric, MetricDifferences(metric, tolerance))
+            problem = _compare_numbers(differences, location, float(expected or 0), float(actual or 0))
+        else:
+            problem = _compare_others(metric, expected, actual, tolerance)
+        if problem is None:
             continue
-        if not _is_number(expected) or not _is_number(actual):
-            if type(expected) is not type(actual) or expected != actual:
-                kind = FindingKind.MISSING_METRIC if actual is None else FindingKind.METRIC
-                report.add(kind, location, f"{metric}: {actual!r} instead of {expected!r}", math.inf, topic=metric)
-            continue
-        recorded_value, replayed_value = float(expected or 0), float(actual or 0)
-        differences = report.differences.setdefault(metric, MetricDifferences(metric, tolerance))
-        differences.expected.append(recorded_value)
-        differences.actual.append(replayed_value)
-        differences.where.append(location)
-        if not tolerance.covers(recorded_value, replayed_value):
-            differences.n_outside += 1
-            excess = tolerance.excess(recorded_value, replayed_value)
-            message = f"{metric}: {replayed_value:.6g} instead of {recorded_value:.6g}, {_format_excess(excess)} what is allowed"
-            report.add(FindingKind.METRIC, location, message, excess, topic=metric)
+
+        message, excess = problem
+        kind = FindingKind.MISSING_METRIC if actual is None else FindingKind.METRIC
+        made_in = Stage.ISR if stage is Stage.MEASUREMENT and ISR_METRIC.fullmatch(metric) else stage
+        change = describe_change(expected, actual)
+        report.add(kind, location, f"{metric}: {message}", excess, topic=metric, change=change, made_in=made_in)
+
+
+def _compare_numbers(differences: MetricDifferences, location: str, old: float, new: float) -> tuple[str, float] | None:
+    """Add two numbers to those of their metric. If they differ, return a message and the excess."""
+    differences.expected.append(old)
+    differences.actual.append(new)
+    differences.where.append(location)
+    if differences.tolerance.covers(old, new):
+        return None
+
+    differences.n_outside += 1
+    excess = differences.tolerance.excess(old, new)
+    return f"{new:.6g} instead of {old:.6g}, {_format_excess(excess)} what is allowed", excess
+
+
+def _compare_others(metric: str, old: Scalar, new: Scalar, tolerance: Tolerance) -> tuple[str, float] | None:
+    if isinstance(old, str) and isinstance(new, str):
+        return None if texts_agree(metric, old, new, tolerance.covers) else (quote_difference(old, new), math.inf)
+    if type(old) is type(new) and old == new:
+        return None
+    return f"{new!r} instead of {old!r}", math.inf
 
 
 def _format_excess(excess: float) -> str:
@@ -380,7 +432,6 @@ def _is_number(value: Any) -> bool:
 
 
 def _compare_requests(report: CheckReport, tolerances: Tolerances, pairs: Iterable[RequestPair]) -> None:
-    skipped = tuple(f"{summary.exposure} " for summary in report.expected.summaries if summary.not_repeatable)
     for recorded, replayed in pairs:
         ended = replayed.ended if replayed is not None else ""
         if not recorded.ended or {recorded.ended, ended} == {RequestState.EXPIRED, RequestState.WAITING}:
@@ -390,8 +441,38 @@ def _compare_requests(report: CheckReport, tolerances: Tolerances, pairs: Iterab
                 FindingKind.REQUEST, recorded.request_id, f"ended as {ended or 'nothing'} instead of {recorded.ended}"
             )
         elif replayed is not None and report.compares_outcomes:
-            answer = {path: value for path, value in recorded.answer.items() if not path.startswith(skipped)}
-            _compare_values(report, tolerances, f"answer to request {recorded.request_id}", answer, replayed.answer)
+            answer = recorded.answer
+            location = f"answer to request {recorded.request_id}"
+            if _rests_on_timing(report, tolerances, recorded, replayed):
+                answer = {path: answer[path] for path in answer.keys() & {"n_exposures", "error"}}
+                report.notes.append(f"the values in the {location} were not compared, because they rest on its moment")
+            _compare_values(report, tolerances, location, answer, replayed.answer, stage=Stage.REQUESTS)
+
+
+def _rests_on_timing(
+    report: CheckReport, tolerances: Tolerances, recorded: RequestEvent, replayed: RequestEvent
+) -> bool:
+    """Return whether the exposures in an answer may have had other values at its moment, such as before a new calib."""
+
+    def select(exposures: Iterable[int]) -> dict[str, Scalar]:
+        prefixes = tuple(f"{exposure} " for exposure in exposures)
+        return {path: value for path, value in recorded.answer.items() if path.startswith(prefixes)}
+
+    # A recording has no verdict for an exposure whose summary has changed since the answer.
+    members = (path.removesuffix("/exposure_id") for path in recorded.answer if path.endswith("/exposure_id"))
+    if any(member[0].isdecimal() and f"{member}/verdict" not in recorded.answer for member in members):
+        return True
+
+    own_run = report.runs.recorded.get(recorded.run, PROMPT)
+    has_unrepeated_run = own_run != PROMPT and any(run == own_run for _, run, _ in report.unrepeated.reasons)
+    if has_unrepeated_run or select(report.unrepeated.exposures):
+        return True
+
+    # The replay has repeated these, but perhaps only after the answer.
+    repeated = select(summary.exposure for summary in report.expected.summaries if summary.not_repeatable)
+    trial = CheckReport(report.expected, report.actual)
+    _compare_values(trial, tolerances, "", repeated, replayed.answer, stage=Stage.REQUESTS)
+    return not trial.is_good
 
 
 def _compare_incidents(expected: Recording, actual: Recording) -> Iterator[Finding]:

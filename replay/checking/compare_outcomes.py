@@ -48,9 +48,9 @@ def _join(names: Iterable[str]) -> str:
     return ", ".join(names) or "none"
 
 
-def compare_outcomes(recorded: NightOutcome, replayed: NightOutcome) -> Iterator[Finding]:
+def compare_outcomes(recorded: NightOutcome, replayed: NightOutcome, *, with_alerts: bool = True) -> Iterator[Finding]:
     """Yield the differences in the alerts and the calibs of two nights."""
-    for alert in sorted(set(recorded.alerts) ^ set(replayed.alerts)):
+    for alert in sorted(set(recorded.alerts) ^ set(replayed.alerts)) if with_alerts else ():
         change = "missing" if alert in recorded.alerts else "new"
         yield Finding(FindingKind.ALERT, change, alert, topic=f"{change} {alert.partition(' ')[0]}")
 

@@ -1,11 +1,12 @@
 """The differences that a comparison of two nights can find."""
 
+import re
 from dataclasses import dataclass
 from enum import StrEnum
 
 
 class FindingKind(StrEnum):
-    """The kind of a difference between the recording and its replay, in the order of the report."""
+    """The kind of a difference between the recording and its replay."""
 
     GRADE = "other grade"
     CAUSE = "other cause"
@@ -23,6 +24,7 @@ class FindingKind(StrEnum):
     CONTROL = "other control"
     MISSING_METRIC = "missing metric"
     METRIC = "other value"
+    UNDELIVERED = "not delivered"
     OUTPUT = "other output"
     VERSIONS = "versions"
     REQUEST = "request"
@@ -33,6 +35,48 @@ class FindingKind(StrEnum):
 
 VERDICT_KINDS = frozenset({FindingKind.GRADE, FindingKind.CAUSE, FindingKind.ADVICE})
 """The differences that the texts of the two verdicts show."""
+
+
+class Stage(StrEnum):
+    """The steps through which an exposure passes, in their order."""
+
+    SYSTEM = "system"
+    HEAD = "head"
+    ISR = "ISR"
+    MEASUREMENT = "measurement"
+    CALIBS = "calibs"
+    SUMMARY = "summary"
+    VERDICT = "verdict"
+    ALERTS = "alerts"
+    REQUESTS = "requests"
+    PUBLISHING = "publishing"
+    TIMING = "timing"
+
+
+KINDS_BY_STAGE = {
+    Stage.SYSTEM: {FindingKind.INVARIANT},
+    Stage.HEAD: {FindingKind.SELECTION, FindingKind.CONTROL, FindingKind.EXTRA_EXPOSURE, FindingKind.EXTRA_DETECTOR},
+    Stage.MEASUREMENT: {FindingKind.MISSING_DETECTOR, FindingKind.STATE, FindingKind.FAILURE},
+    Stage.CALIBS: {FindingKind.CALIB},
+    Stage.VERDICT: {*VERDICT_KINDS, FindingKind.FIRST_VERDICT},
+    Stage.ALERTS: {FindingKind.ALERT},
+    Stage.REQUESTS: {FindingKind.REQUEST},
+    Stage.PUBLISHING: {FindingKind.UNDELIVERED, FindingKind.OUTPUT},
+    Stage.TIMING: {FindingKind.LATENCY},
+}
+"""The other kinds belong to the summary, unless a finding names its stage."""
+
+ISR_METRIC = re.compile(
+    r"(image|variance|overscan|parallel_overscan|calibs|calib_problem|brighter_fatter)(_.*)?|read_noise.*_electron"
+    r"|n_(saturated|suspect|bad|calibs|dead_amps|excluded_amps|bias_shifts|cosmic_rays|cosmic_ray_px)"
+    r"|gain_electron_per_adu|amp_median_scatter|bias_shift_adu|level_correlation_max|measured_fraction|(partly_)?dead"
+)
+"""The metrics of the payload ``isr``. A result does not say which payload has measured what."""
+
+
+def describe_change(old: object, new: object) -> str:
+    """Return a text by which a change is recognised after a destination has rounded its values."""
+    return " ".join(f"{value:.3g}" if isinstance(value, int | float) else repr(value) for value in (old, new))
 
 
 @dataclass(frozen=True)
@@ -48,3 +92,12 @@ class Finding:
     """The metric or column. A report shows one example of each."""
     source: str = ""
     """The destination, if an output differs."""
+    change: str = ""
+    """The two values, from `describe_change`."""
+    made_in: Stage | None = None
+    """Its stage, if that does not follow from its kind."""
+
+    @property
+    def stage(self) -> Stage:
+        """The step at which the difference shows."""
+        return self.made_in or next((one for one, kinds in KINDS_BY_STAGE.items() if self.kind in kinds), Stage.SUMMARY)

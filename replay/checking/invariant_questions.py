@@ -15,7 +15,7 @@ from rapid.board.dispatch import keys
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
-from replay.checking.invariant_settling import find_unsettled_results
+from replay.checking.invariant_settling import STALL_S, find_unsettled_results
 from replay.checking.invariants import PROMPT_RUN, RawStateChecker, truncate_problems
 from replay.recording.delivered import DeliveryLog
 
@@ -76,6 +76,7 @@ def check_invariants(
     data_loss_window_ms: int = 0,
     plots_until_s: float = math.inf,
     requirements: Path | None = None,
+    stall_s: float = STALL_S,
 ) -> dict[str, list[str]]:
     """Return the problems by invariant; an empty list means that it was checked and holds.
 
@@ -91,7 +92,9 @@ def check_invariants(
     requirements
         The site's file of requirements, with which the system ran.
     """
-    unsettled = list(find_unsettled_results(results, camera, delivered.raws, requirements=requirements))
+    unsettled = list(
+        find_unsettled_results(results, camera, delivered.raws, requirements=requirements, stall_s=stall_s)
+    )
     versions = [summary for exposure in delivered.raws for summary in results.summary_versions(camera, exposure)]
     violations: dict[str, Iterable[str]] = {
         "I1": [*state_checker.find_unfinished(), *state_checker.find_state_violations()],

@@ -22,6 +22,7 @@ from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.log_schema import night_log
 from rapid.stores.results.store import ResultsStore, open_results
 from replay.checking.invariants import PROMPT_RUN
+from replay.stalls import note_progress, with_progress
 
 STALL_S = 120.0
 """Time without a finished pass after which a night counts as abandoned. It outlasts the lease of a frozen gather."""
@@ -48,26 +49,32 @@ def hasten_due_nights(results: ResultsStore, camera: str) -> list[DueStage]:
     return due
 
 
-def wait_until_nothing_is_due(results: ResultsStore, camera: str) -> list[str]:
+def wait_until_nothing_is_due(results: ResultsStore, camera: str, stall_s: float = STALL_S) -> list[str]:
     """Wait until the gathers have settled all nights. If they fail or stall, return the problems."""
     known, progress_s = None, 0.0
     while due := hasten_due_nights(results, camera):
+        note_progress()
         if due != known:
             known, progress_s = due, time.monotonic()
-        if all(marks.error for marks in due) or time.monotonic() - progress_s > STALL_S:
+        if all(marks.error for marks in due) or time.monotonic() - progress_s > stall_s:
             return [f"night {marks.stage.night.day_obs} is still due: {marks.error or 'no progress'}" for marks in due]
         threading.Event().wait(POLL_S)
     return []
 
 
 def find_unsettled_results(
-    results: ResultsStore, camera: str, exposures: Collection[int], *, requirements: Path | None = None
+    results: ResultsStore,
+    camera: str,
+    exposures: Collection[int],
+    *,
+    requirements: Path | None = None,
+    stall_s: float = STALL_S,
 ) -> Iterator[str]:
     """Yield the nights that stay due, or else the given exposures whose hindsight depends on the order of processing."""
     days = sorted(set(map(exposure_id_to_day_obs, exposures)))
-    if not (problems := wait_until_nothing_is_due(results, camera)):
+    if not (problems := wait_until_nothing_is_due(results, camera, stall_s)):
         _mark_as_a_reader(results, camera, days, requirements)
-        problems = wait_until_nothing_is_due(results, camera)
+        problems = wait_until_nothing_is_due(results, camera, stall_s)
     if problems:
         yield from problems
         return
@@ -76,7 +83,9 @@ def find_unsettled_results(
         _copy_inputs(results, ordered, exposures)
         features = FeatureStore(results.engine)
         summaries = ordered.summaries(camera, limit=None)
-        for summary in sorted(summaries, key=lambda summary: (get_clock_epoch(summary.info), summary.exposure)):
+        for summary in with_progress(
+            sorted(summaries, key=lambda summary: (get_clock_epoch(summary.info), summary.exposure))
+        ):
             if summary.exposure in exposures and features.get(summary) is not None:
                 found = [result for result in ordered.results_of(summary) if result.detector in summary.finished]
                 judge_summary(summary, ordered, found=found, requirements=requirements)
@@ -107,5 +116,5 @@ def _copy_inputs(results: ResultsStore, copy: ResultsStore, exposures: Collectio
     )
     with results.engine.connect() as source, copy.engine.begin() as target:
         for table, query in queries.items():
-            for rows in source.execute(query).partitions(500):
+            for rows in with_progress(source.execute(query).partitions(500)):
                 target.execute(table.insert(), [row._asdict() for row in rows])

@@ -19,6 +19,7 @@ from rapid.stores.products.naming import detector_prefix, exposure_prefix
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from replay.recording.delivered import DeliveryLog
+from replay.stalls import with_progress
 
 LATE_PRODUCT_PREFIXES = (
     "visit_summary.",
@@ -109,7 +110,7 @@ class ProductChecker:
             Only plots written before this time must be referenced by a summary [s since the epoch].
         """
         referenced: set[str] = set()
-        for exposure_id, raws in self._delivered.raws.items():
+        for exposure_id, raws in with_progress(self._delivered.raws.items()):
             for result in self._results.results(exposure_id, camera=self._camera):
                 referenced |= set(result.products.values())
                 delivery = raws.get(result.detector)
@@ -123,7 +124,7 @@ class ProductChecker:
                         yield f"{key} is missing"
                     elif key.endswith(".jpg") and self._products.get(key)[-2:] != b"\xff\xd9":
                         yield f"{key} is truncated"
-        for path in sorted(self._products.root.rglob("*")):
+        for path in with_progress(sorted(self._products.root.rglob("*"))):
             if path.is_dir():
                 continue
             key = str(path.relative_to(self._products.root))

@@ -2,21 +2,24 @@
 
 import math
 import statistics
+from collections import Counter
 from collections.abc import Iterable
 from itertools import zip_longest
 from pathlib import Path
 from typing import Any, TypeVar
 
 from rapid.base.text.plurals import pluralize
+from replay.checking.causes import Difference, trace_differences
 from replay.checking.compare import CheckReport, MetricDifferences
-from replay.checking.findings import VERDICT_KINDS, Finding, FindingKind
-from replay.recording.models import PixelKind, RecordedSummary
+from replay.checking.findings import VERDICT_KINDS, Finding, FindingKind, Stage
+from replay.recording.models import PLAYED, PixelKind, RecordedSummary
 
 T = TypeVar("T")
 
 MAX_VERDICTS = 3
 MAX_METRICS = 5
-MAX_LINE_LENGTH = 200
+MAX_NAMED_TOPICS = 4
+MAX_MESSAGE_LENGTH = 160
 """The limits with which the text fits on one screen."""
 
 MAX_JSON_FINDINGS = 1000
@@ -30,18 +33,17 @@ _PIXEL_DIFFERENCE_REASONS = {
 
 
 def render_text(report: CheckReport, *, limit: int = 14) -> str:
-    """Return a comparison as one screen of text: the changed verdicts, the metrics, and examples of the findings.
+    """Return a comparison as one screen of text: the differences from the earliest stage on, and what was compared.
 
     Parameters
     ----------
     limit
-        Maximum number of examples.
+        Number of lines up to which further examples are added. Each kind of difference gets one in any case.
     """
     sections = [
-        _list_verdicts(report),
+        _list_differences(report, limit),
         [_format_result_line(report), _describe_scope(report), *(f"note: {note}" for note in report.notes)],
         _list_metrics(report),
-        _list_examples(report, limit),
     ]
     return "\n\n".join("\n".join(lines) for lines in sections if lines)
 
@@ -55,9 +57,9 @@ def _list_verdicts(report: CheckReport) -> list[str]:
     lines = []
     for then, now in _take_turns(by_change.values())[:MAX_VERDICTS]:
         for label, verdict in ((f"{then.exposure} was:", then.verdict), ("now:", now.verdict)):
-            lines.append(f"{label:>18} {verdict.text if verdict else 'No verdict.'}")
+            lines.append(f"{Stage.VERDICT:12}{label:>18} {verdict.text if verdict else 'No verdict.'}")
     if (n_more := len(report.changed_verdicts) - MAX_VERDICTS) > 0:
-        lines.append(f"and {pluralize(n_more, 'more changed verdict')}")
+        lines.append(f"{Stage.VERDICT:12}and {pluralize(n_more, 'more changed verdict')}")
     return lines
 
 
@@ -70,31 +72,52 @@ def _list_metrics(report: CheckReport) -> list[str]:
     return [f"{'metric':36}{'values':>8}{'outside':>9}{'worst / allowed':>17}", *lines] if lines else []
 
 
-def _list_examples(report: CheckReport, limit: int) -> list[str]:
-    groups = _group_findings(finding for finding in report.findings if finding.kind not in VERDICT_KINDS)
-    lines = []
-    for example, *others in groups[:limit]:
-        line = f"{example.kind.value:13} {example.where}: {example.message}"
-        if len(line) > MAX_LINE_LENGTH:
-            line = f"{line[:MAX_LINE_LENGTH]}…"
-        lines.append(f"{line} (and {len(others)} more)" if others else line)
-    if len(groups) > limit:
-        lines.append(f"and {pluralize(sum(map(len, groups[limit:])), 'more finding')}")
+def _list_differences(report: CheckReport, limit: int) -> list[str]:
+    kinds = trace_differences(report.findings)
+    further = _take_turns([index] * (len(kind) - 1) for index, kind in enumerate(kinds) if not kind[0].is_copy)
+    n_further = Counter(further[: max(limit - len(kinds), 0)])
+
+    lines = [f"{Stage.SYSTEM:12}{problem}" for problem in report.invariants.get(PLAYED, ())]
+    verdict_lines = _list_verdicts(report)
+    for index, differences in enumerate(kinds):
+        example = differences[0].example
+        if example.kind in VERDICT_KINDS:
+            lines += verdict_lines
+            verdict_lines = []
+        elif differences[0].is_copy:
+            lines.append(_describe_copies(differences))
+        elif example.where != PLAYED:
+            n_shown = 1 + n_further[index]
+            lines += map(_describe_difference, differences[:n_shown])
+            lines[-1] += _name_others(differences[n_shown:])
     return lines
 
 
-def _group_findings(findings: Iterable[Finding]) -> list[list[Finding]]:
-    """Return the findings by topic. Kinds and destinations take turns, so that a change of one hides no other."""
-    sections: dict[tuple[FindingKind, str], dict[str, list[Finding]]] = {}
-    for finding in _sort_findings(findings):
-        topics = sections.setdefault((finding.kind, finding.source), {})
-        topics.setdefault(finding.topic, []).append(finding)
-    return _take_turns(sorted(topics.values(), key=_rank_topic) for topics in sections.values())
+def _describe_difference(difference: Difference) -> str:
+    example = difference.example
+    message = example.message
+    if len(message) > MAX_MESSAGE_LENGTH:
+        message = f"{message[:MAX_MESSAGE_LENGTH]}…"
+
+    line = f"{example.stage:12}{example.kind}: {example.where}: {message}"
+    n_more = len(difference.findings) - 1
+    if len(difference.sources) > 1:
+        return f"{line} (and {n_more} more, at {', '.join(difference.sources)})"
+    return f"{line} (and {n_more} more)" if n_more else line
 
 
-def _rank_topic(findings: list[Finding]) -> tuple[int, int]:
-    # The shortest message is usually about the value that has changed, and the longer ones quote it.
-    return -len(findings), len(findings[0].message)
+def _name_others(differences: list[Difference]) -> str:
+    names = [difference.example.topic for difference in differences[:MAX_NAMED_TOPICS]]
+    if len(differences) > MAX_NAMED_TOPICS:
+        names.append(f"and {len(differences) - MAX_NAMED_TOPICS} more")
+    return f"; also {', '.join(names)}" if names else ""
+
+
+def _describe_copies(differences: list[Difference]) -> str:
+    n_findings = sum(len(difference.findings) for difference in differences)
+    line = f"{differences[0].example.stage:12}{pluralize(n_findings, 'finding')} about the same quantities as above"
+    sources = sorted({source for difference in differences for source in difference.sources})
+    return f"{line}, at {', '.join(sources)}" if sources else line
 
 
 def _take_turns(lists: Iterable[list[T]]) -> list[T]:
@@ -139,10 +162,17 @@ def _format_excess(value: float) -> str:
 
 
 def _sort_findings(findings: Iterable[Finding]) -> list[Finding]:
-    # Grades first, then other words and missing results, then values, the worst first.
+    # Grades first, then other words and missing results, then values, the worst first, and last the outputs.
     kinds = list(FindingKind)
     return sorted(
-        findings, key=lambda finding: (finding.excess > 0, -finding.excess, kinds.index(finding.kind), finding.where)
+        findings,
+        key=lambda finding: (
+            bool(finding.source),
+            finding.excess > 0,
+            -finding.excess,
+            kinds.index(finding.kind),
+            finding.where,
+        ),
     )
 
 
@@ -173,7 +203,7 @@ def serialize_report(report: CheckReport) -> dict[str, Any]:
             for entry in _worst_first(report.differences.values())
         ],
         "findings": [
-            {"kind": entry.kind.value, "where": entry.where, "message": entry.message}
+            {"kind": entry.kind.value, "stage": entry.stage.value, "where": entry.where, "message": entry.message}
             for entry in _sort_findings(report.findings)[:MAX_JSON_FINDINGS]
         ],
     }
@@ -194,7 +224,7 @@ def render_html(report: CheckReport, *, title: str = "") -> str:
         result=_format_result_line(report),
         pictures={picture.exposure: picture.jpeg for picture in (*report.expected.pictures, *report.actual.pictures)},
         scope=_describe_scope(report),
-        findings=_take_turns(_group_findings(report.findings)),
+        findings=_take_turns(one.findings for one in _take_turns(trace_differences(report.findings))),
         differences=_worst_first(report.differences.values()),
         latencies=[(name, then / recorded_unit_s, now / replayed_unit_s) for name, then, now in report.latencies],
     )

@@ -2,6 +2,7 @@
 
 import contextlib
 import threading
+import time
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -11,6 +12,9 @@ from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.definitions.exposure.formats import parse_name
 from rapid.errors import StoreError
+
+MAX_REPEATS = 20
+"""Number of times that the same event counts as progress. A role that goes round in circles causes it for ever."""
 
 
 class Milestone(NamedTuple):
@@ -47,6 +51,10 @@ class QueueEventHistory:
     milestones: set[Milestone] = field(default_factory=set)
     """The stages that exposures have reached."""
 
+    progress_s: float = field(default_factory=time.monotonic)
+    """When the system last did something new [s, monotonic clock]."""
+    _repeats: Counter[tuple[object, ...]] = field(default_factory=Counter)
+
     @property
     def n_redone(self) -> int:
         """Number of times that a job was started again."""
@@ -55,6 +63,7 @@ class QueueEventHistory:
     def add_event(self, event: Event) -> None:
         """Record an event."""
         self.kinds[event.kind.value] += 1
+        self._record_progress(event)
         self._record_milestones(event)
         if event.kind is EventKind.SUMMARY_READY and event.data.get("is_complete") and event.exposure_id:
             # Include detectors that were excluded, or settled before this follower started.
@@ -68,6 +77,14 @@ class QueueEventHistory:
             self.ends[job] = event.at_ms
             self.settled.add((event.exposure_id or 0, event.detector))
             self.settled_detectors.setdefault(event.exposure_id or 0, set()).add(event.detector)
+
+    def _record_progress(self, event: Event) -> None:
+        if event.batch_id is None:
+            return  # Alerts and restarted workers are what a hanging system causes.
+        key = event.kind, event.batch_id, event.detector
+        self._repeats[key] += 1
+        if self._repeats[key] <= MAX_REPEATS:
+            self.progress_s = time.monotonic()
 
     def _record_milestones(self, event: Event) -> None:
         if event.kind is EventKind.RAW_QUARANTINED:

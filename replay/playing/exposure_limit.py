@@ -2,6 +2,7 @@
 
 import math
 import threading
+from collections.abc import Callable
 
 from replay.playing.board_events import QueueEventFollower
 from replay.recording.events import RawsEvent
@@ -16,14 +17,23 @@ class ExposureLimit:
     max_open
         Maximum number of exposures that have started but not finished.
     stall_s
-        Timeout of one wait [s]. After it, the limit is no longer enforced.
+        Timeout of one wait [s]. After it, ``on_timeout`` is called, and the limit is no longer enforced.
     """
 
-    def __init__(self, follower: QueueEventFollower, recording: Recording, *, max_open: int, stall_s: float) -> None:
+    def __init__(
+        self,
+        follower: QueueEventFollower,
+        recording: Recording,
+        *,
+        max_open: int,
+        stall_s: float,
+        on_timeout: Callable[[], object],
+    ) -> None:
         self._follower = follower
         self._n_expected_raws = _count_on_time_raws(recording)
         self._max_open = max_open
         self._stall_s = stall_s
+        self._on_timeout = on_timeout
         self._begun_exposures: list[int] = []
         self.stalled = threading.Event()
 
@@ -34,13 +44,14 @@ class ExposureLimit:
         def has_room() -> bool:
             settled = follower.history.settled_detectors
             in_progress = [
-                e for e in self._begun_exposures if len(settled.get(e, ())) < self._n_expected_raws.get(e, 1)
+                e for e in self._begun_exposures if len(settled.get(e, ())) < self._n_expected_raws.get(e, 0)
             ]
             self._begun_exposures = in_progress
             return len(in_progress) < self._max_open
 
         if not self.stalled.is_set() and not follower.wait_until(has_room, timeout_s=self._stall_s):
-            self.stalled.set()  # the remaining raws are still delivered; the report shows the problem
+            self.stalled.set()
+            self._on_timeout()
         self._begun_exposures.append(exposure)
 
 

@@ -73,6 +73,7 @@ class FaultInjector:
     bucket: Bucket | None = None
     timeout_s: float = START_TIMEOUT_S
     condition_timeout_s: float = WAIT_TIMEOUT_S
+    on_timeout: Callable[[], object] = lambda: None
     injected: list[tuple[datetime, ProcessFault]] = field(default_factory=list)
     problems: list[str] = field(default_factory=list)
     _fault_end_waiters: list[Callable[[], object]] = field(default_factory=list)
@@ -190,6 +191,7 @@ class FaultInjector:
             lambda: bool(find_running_jobs(self.follower.history, worker)), timeout_s=self.condition_timeout_s
         ):
             self.problems.append(f"{worker} took no job in {self.condition_timeout_s:.0f} s")
+            self.on_timeout()
 
     def _await_milestone(self, awaited: Await) -> None:
         milestone = Milestone(awaited.until, awaited.exposure, awaited.scope)
@@ -198,6 +200,7 @@ class FaultInjector:
         ):
             what = f"{awaited.exposure} {awaited.scope}".strip()
             self.problems.append(f"exposure {what} was not {awaited.until} in {self.condition_timeout_s:.0f} s")
+            self.on_timeout()
 
 
 def find_running_jobs(history: QueueEventHistory, worker: str) -> frozenset[tuple[str, int]]:

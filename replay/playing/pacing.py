@@ -5,19 +5,24 @@ within an exposure, because the system would wait for the remaining raws.
 """
 
 import itertools
+import math
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from datetime import UTC, datetime
+from typing import Any
 
 from rapid.board.requests.models import RequestState
 from rapid.head.calibs.decide import SEQUENCE_TYPES
+from rapid.stores.results.schema import exposure_exclusion
 from rapid.stores.results.store import ResultsStore
 from replay.playing.calib_builds import BuildKey, CalibBuilds
 from replay.playing.player import Step, make_steps
+from replay.playing.recorded_decisions import NO_SHEDDING, OvertakenJobs, list_late_exclusions, plan_shedding
 from replay.playing.recorded_site import register_calib
 from replay.playing.targets import SystemTarget
 from replay.recording.events import CancelEvent, ControlEvent, ExclusionEvent, RequestEvent
 from replay.recording.input_models import NightInputs
+from replay.recording.learned_rows import write_rows
 from replay.recording.models import Recording
 
 
@@ -34,12 +39,6 @@ def find_sequence_ends(recording: Recording) -> set[int]:
     return ends
 
 
-def switch_off_shedding(night: Recording, system: SystemTarget) -> None:
-    """Keep a slow machine from measuring less, unless the night itself sets how load is shed."""
-    if not any(isinstance(event, ControlEvent) and "shedding" in event.change for event in night.events):
-        system.change_control(ControlEvent(at_s=0.0, change={"shedding": {"enabled": False}}))
-
-
 def list_answered_requests(night: Recording) -> set[str]:
     """Return the ids of the requests that the recorded system has answered."""
     requests = (event for event in night.events if isinstance(event, RequestEvent))
@@ -53,10 +52,10 @@ class Pacer:
     ----------
     builds
         None if no calibs are built automatically.
-    find_stalled
-        Waits until nothing is due, and returns what remains if the system makes no progress.
+    wait_until_settled
+        Waits until nothing is due, and returns False if the system has stalled.
     waits_for_events
-        Whether to wait around requests, control changes and exclusions.
+        Whether to wait around requests, control changes and exclusions, and to repeat the recorded shedding.
     """
 
     def __init__(
@@ -66,16 +65,18 @@ class Pacer:
         results: ResultsStore,
         *,
         builds: CalibBuilds | None,
-        find_stalled: Callable[[], list[str]],
+        overtaken: OvertakenJobs,
+        wait_until_settled: Callable[[], bool],
         waits_for_events: bool,
     ) -> None:
         self._system = system
         self._results = results
         self._builds = builds
-        self._find_stalled = find_stalled
+        self._overtaken = overtaken
+        self._wait_until_settled = wait_until_settled
         self._waits_for_events = waits_for_events
-        self.stalled: list[str] = []
-        """What was unfinished when a wait failed. The rest of the night is then played without waiting."""
+        self._policies = plan_shedding(night) if waits_for_events else {}
+        self._policy: Mapping[str, Any] | None = None
 
         self._n_raws = Counter(step.exposure for step in make_steps(night.events) if step.detector)
         self._n_delivered: Counter[int] = Counter()
@@ -85,6 +86,7 @@ class Pacer:
         self._inputs = night.inputs or NightInputs()
         self._build_after = {(build.kind, build.exposure): build.after_exposure for build in self._inputs.builds}
         self._build_points = set(self._build_after.values() if self._is_recorded else find_sequence_ends(night))
+        self._late_exclusions = list_late_exclusions(night)
         self._late_calibs = dict(self._inputs.late_calibs)
         self._build_points.update(self._late_calibs.values())
 
@@ -94,16 +96,39 @@ class Pacer:
         if is_between_exposures and not self._build_points.isdisjoint(self._n_delivered):
             self._build_points.difference_update(self._n_delivered)
             self._build(self._is_due)
+        if is_between_exposures:
+            self._exclude_until(step.at_s)
         if is_between_exposures and self._waits_for_events and self._must_wait(step):
             self._wait_until_idle()
 
+        if isinstance(step.event, ControlEvent) and "shedding" in step.event.change:
+            self._policy = None
         if step.detector and step.exposure:
+            if step.exposure in self._policies and step.exposure not in self._n_delivered:
+                self._set_shedding(self._policies[step.exposure], may_wait=is_between_exposures)
             self._n_delivered[step.exposure] += 1
 
     def finish(self) -> None:
         """Run the remaining builds, except those that the recorded system had not yet run."""
         never_built = {key for key, exposure in self._build_after.items() if exposure is None}
         self._build(lambda key: key not in never_built)
+        self._exclude_until(math.inf)
+        self._wait_until_idle()
+
+    def _exclude_until(self, time_s: float) -> None:
+        if due := [row for at_s, row in self._late_exclusions if at_s <= time_s]:
+            self._wait_until_idle()
+            write_rows(self._results, {exposure_exclusion.name: due})
+            self._late_exclusions = [(at_s, row) for at_s, row in self._late_exclusions if at_s > time_s]
+
+    def _set_shedding(self, policy: Mapping[str, Any], *, may_wait: bool) -> None:
+        if policy == self._policy == NO_SHEDDING:
+            return
+        if may_wait:
+            self._wait_until_idle()  # The head sheds only the newest exposure, and needs the time of a finished job.
+        if policy != self._policy:
+            self._policy = policy
+            self._system.change_control(ControlEvent(at_s=0.0, change={"shedding": dict(policy)}))
 
     def _is_due(self, key: BuildKey) -> bool:
         return not self._is_recorded or self._build_after.get(key) in self._n_delivered
@@ -129,5 +154,7 @@ class Pacer:
             )
 
     def _wait_until_idle(self) -> bool:
-        self.stalled = self.stalled or self._find_stalled()
-        return not self.stalled
+        while self._wait_until_settled():
+            if not self._overtaken.requeue(self._n_delivered):
+                return True
+        return False

@@ -254,6 +254,8 @@ class Player:
                     _cancel_pending(pending)
                     continue
                 self._before_step(step)
+                if self.clock.state is ClockState.STOPPED:
+                    return False
                 self._play_step(step, pending)
                 self.progress.late_s = max(self.progress.late_s, self.clock.late_s(step.at_s))
                 index += 1

@@ -4,6 +4,7 @@ A setting that the user of the replay has made replaces the recorded one, so tha
 """
 
 import tempfile
+from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
@@ -22,8 +23,10 @@ from replay.recording.models import Recording
 from replay.recording.settings_of_night import use_night_pipelines
 
 
-def restore_site(inputs: NightInputs, finder: FileFinder, folder: Path) -> dict[str, Any]:
-    """Write the inputs into the absolute folder of a replay, and return the settings for its roles."""
+def restore_site(
+    inputs: NightInputs, finder: FileFinder, folder: Path, *, late_rows: Sequence[object] = ()
+) -> dict[str, Any]:
+    """Write the inputs, except some rows, into a replay's absolute folder, and return the settings for its roles."""
     for file in inputs.files:
         (folder / file.name).parent.mkdir(parents=True, exist_ok=True)
         (folder / file.name).write_bytes(finder.read(file))
@@ -31,7 +34,7 @@ def restore_site(inputs: NightInputs, finder: FileFinder, folder: Path) -> dict[
     data = folder / "data"
     data.mkdir(exist_ok=True)
     with closing(open_results(str(data / "results.sqlite"))) as results:
-        write_rows(results, inputs.rows)
+        write_rows(results, {name: [row for row in rows if row not in late_rows] for name, rows in inputs.rows.items()})
         for calib in inputs.calibs:
             if calib.calib_id not in inputs.late_calibs:
                 register_calib(results, calib)

@@ -7,9 +7,11 @@ import time
 from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
+from functools import partial
 from pathlib import Path
 from typing import Any, Self
 
+from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
 from rapid.board.control.store import ControlStore
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.requests.models import RequestRecord
@@ -43,8 +45,9 @@ from replay.playing.fault_check import check_exposures, validate_fault_targets
 from replay.playing.faults import FullDisk, Kill, ProcessFault, apply_raw_faults, is_power_cut
 from replay.playing.inject_faults import FaultInjector
 from replay.playing.machine_speed import measure_benchmark_s
-from replay.playing.pacing import Pacer, list_answered_requests, switch_off_shedding
-from replay.playing.player import Player, PlayProgress
+from replay.playing.pacing import Pacer, list_answered_requests
+from replay.playing.player import Player, PlayProgress, Step
+from replay.playing.recorded_decisions import OvertakenJobs, list_late_exclusions
 from replay.playing.recorded_site import check_installation, restore_site
 from replay.playing.targets import BucketTarget, DirectoryTarget, RawTarget, SystemTarget
 from replay.recording.answers import condense_answer
@@ -53,16 +56,22 @@ from replay.recording.events import FaultEvent, NightEvent, RequestEvent
 from replay.recording.file_finder import FileFinder
 from replay.recording.files import MANIFEST_FILE
 from replay.recording.incident import describe_replayed_incident
-from replay.recording.models import NightSystem, Recording
+from replay.recording.models import PLAYED, NightSystem, OutputTable, Recording
 from replay.recording.outcome import read_outcome
+from replay.recording.outputs.night import (
+    PUBLISH_ROLE,
+    PUBLISHER_MODULE,
+    OutputsTask,
+    RecordedPublisher,
+    publish_stored_night,
+)
+from replay.recording.pictures import draw_pictures
 from replay.recording.settings_of_night import use_night_pipelines
 from replay.recording.shown_results import add_shown_results, lacks_live_alerts
+from replay.stalls import STALL_S, StalledError, locate_roles, note_progress, watch_progress
 
 MAX_EXPOSURES_IN_PROGRESS = 3
 """Maximum number of exposures in progress when a night is played as fast as possible."""
-
-STALL_S = 180.0
-"""A night without progress for this time has failed."""
 
 GATHER_ROLE = "gather"
 IDLE_WORKER_STATE = "parked"
@@ -144,7 +153,7 @@ def _isolate(data: Path) -> dict[str, Any]:
 
 
 class ReplaySystem:
-    """Head, workers, gather and an embedded Valkey, within a `with` block.
+    """Head, workers, gather, publisher and an embedded Valkey, within a `with` block.
 
     Parameters
     ----------
@@ -152,6 +161,8 @@ class ReplaySystem:
         Folder for all files of the system. Existing files are not removed.
     camera
         Name of a camera, or path of a definition.
+    stall_s
+        Time without progress after which a wait fails, and the roles are killed [s].
 
     Raises
     ------
@@ -159,7 +170,12 @@ class ReplaySystem:
         Raised, naming the field, for a bucket that holds something already.
     """
 
-    def __init__(self, folder: Path, camera: str, options: SystemOptions | None = None) -> None:
+    def __init__(
+        self, folder: Path, camera: str, options: SystemOptions | None = None, *, stall_s: float = STALL_S
+    ) -> None:
+        self.stall_s = stall_s
+        self.has_stalled = False
+        self.problems: list[str] = []
         self.folder = folder.absolute()
         self.raws = self.folder / "raws"
         self.raws.mkdir(parents=True, exist_ok=True)
@@ -175,6 +191,9 @@ class ReplaySystem:
         if "draw_plots" not in self.settings.model_fields_set:
             is_drawn = self.options.with_plots or self.options.with_display
             self.settings = self.settings.model_copy(update={"draw_plots": is_drawn})
+        if "draw_mosaics" not in self.settings.model_fields_set:
+            is_drawn = self.settings.draw_plots or bool(list_entry_points(GATHER_STEPS))  # A plugin may read them.
+            self.settings = self.settings.model_copy(update={"draw_mosaics": is_drawn})
         role_settings = self.settings.model_copy(update={"build_calibs": False})  # see `replay.playing.calib_builds`
         self.supervisor = Supervisor(
             # The metrics port belongs to the head.
@@ -183,12 +202,13 @@ class ReplaySystem:
             n_heads=0 if self.options.has_in_process_head else self.options.n_heads or 1,
             n_gathers=self.options.n_gathers or 1,
             with_display=self.options.with_display,
-            with_publisher=not self.settings.shadow,
+            publisher_module=PUBLISHER_MODULE if self.settings.shadow else "",
             # Each worker serves every pool, because more processes would take longer to start than a short night lasts.
             pool_workers=dict.fromkeys(find_dedicated_pools(default_pipeline_registry(), camera=self.camera.name), 0),
             backoff_s=0.1,
             max_backoff_s=1.0,
         )
+        self._publisher = RecordedPublisher(self.supervisor)
         self._direct_source = DirectSource(self.raws, self.camera) if self.options.has_in_process_head else None
         self._head: HeadThread | None = None
         self.interruptions: list[Interruption] = []
@@ -227,7 +247,9 @@ class ReplaySystem:
             self._cleanup = stack.pop_all()
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, error_type: type[BaseException] | None, *_: object) -> None:
+        if error_type is not None:
+            self.supervisor.kill_roles()  # After Ctrl-C, nobody wants to wait for a role that hangs.
         self._cleanup.close()
 
     def _make_head(self, source: DirectSource) -> HeadThread:
@@ -249,7 +271,7 @@ class ReplaySystem:
         return self._direct_source or DirectoryTarget(self.raws)
 
     def wait_until_up(self) -> None:
-        """Wait until a head is the leader and the workers are ready, before the night starts.
+        """Wait until a head is the leader and the other roles are ready, before the night starts.
 
         Raises
         ------
@@ -270,16 +292,24 @@ class ReplaySystem:
 
         timeout_s = self.options.start_timeout_s
         if not self._wait(lambda: get_head_error() is not None or is_up(), timeout_s=timeout_s):
-            raise StoreError(f"the system did not start in {timeout_s:.0f} s\n{self.read_log_tails()}")
+            logs = self.read_log_tails()
+            places = "\n".join(locate_roles(self.supervisor))
+            raise StoreError(f"the system did not start in {timeout_s:.0f} s\n{places}\n{logs}")
         if (error := get_head_error()) is not None:
             raise StoreError(f"the head did not start: {error}") from error
+        if self.settings.shadow:
+            try:
+                self._publisher.wait_until_up(self.stall_s)
+            except StalledError as stall:
+                self._give_up(stall.message)
 
     def read_log_tails(self, n_chars: int = 1500) -> str:
         """Return the ends of the roles' logs."""
         logs = sorted((self.folder / "data" / "logs").glob("*.log"))
         return "\n".join(f"{path.name}: {path.read_text(errors='replace')[-n_chars:]}" for path in logs)
 
-    def _record_restart(self, name: str, _status: int) -> None:
+    def _record_restart(self, name: str, status: int) -> None:
+        self._publisher.note_restart(name, status)
         if name.startswith(GATHER_ROLE):
             self.interruptions.append(Interruption(now_s := datetime.now(UTC).timestamp(), now_s))
 
@@ -316,12 +346,13 @@ class ReplaySystem:
         delivered: DeliveryLog,
         system_target: SystemTarget,
         *,
-        stall_s: float = STALL_S,
         answered: Container[str] = (),
-    ) -> list[str]:
-        """Wait until nothing is due. If progress stalls, return what is still unfinished.
+        waited_s: float = 0.0,
+    ) -> bool:
+        """Wait until nothing is due. If progress stalls, add to `problems` what hangs, and return False.
 
-        ``answered`` has the recorded ids of requests that must end, even if they wait for exposures.
+        ``answered`` has the recorded ids of requests that must end, even if they wait for exposures. ``waited_s`` is the
+        time for which the caller has waited already.
         """
         state_checker = self.state_checker(delivered)
 
@@ -338,27 +369,35 @@ class ReplaySystem:
             for marks in hasten_due_nights(self.results, self.camera.name):
                 yield f"the verdicts of {marks.stage.night.day_obs} are not settled. {marks.error or ''}".rstrip()
 
-        if self._wait(lambda: not any(find_unfinished()), timeout_s=None, stall_s=stall_s):
-            return []
-        return truncate_problems(dict.fromkeys(find_unfinished()))
+        is_settled = self._wait(
+            lambda: not any(find_unfinished()), timeout_s=self.stall_s - waited_s, stall_s=self.stall_s
+        )
+        if not is_settled and not self.has_stalled:
+            unfinished = truncate_problems(dict.fromkeys(find_unfinished()))
+            self._give_up(f"no progress for {self.stall_s:g} s: {'; '.join(unfinished)}")
+        return is_settled
 
-    def _wait(self, condition: Callable[[], bool], *, timeout_s: float | None, stall_s: float | None = None) -> bool:
-        """Wait for a condition, checking it after every queue event and every second."""
-        begin_s = progress_s = time.monotonic()
-        n_events_before = -1
-        while True:
+    def _give_up(self, reason: str) -> None:
+        """Record where the roles are, and end them, so that nothing waits for them again."""
+        self.has_stalled = True
+        self.problems += [reason, *locate_roles(self.supervisor)]
+        self.supervisor.kill_roles()
+
+    def _wait(self, condition: Callable[[], bool], *, timeout_s: float, stall_s: float = 0.0) -> bool:
+        """Wait for a condition, checking it after every queue event and every second.
+
+        The wait fails after ``timeout_s``, but not within ``stall_s`` of the system's last progress.
+        """
+        deadline_s = time.monotonic() + timeout_s
+        while not self.has_stalled:
             with contextlib.suppress(RapidError):
                 if condition():
                     return True
-            now_s = time.monotonic()
-            n_events = sum(self.follower.history.kinds.values())
-            if n_events != n_events_before:
-                n_events_before, progress_s = n_events, now_s
-            if timeout_s is not None and now_s - begin_s > timeout_s:
-                return False
-            if stall_s is not None and now_s - progress_s > stall_s:
-                return False
+            note_progress()
+            if time.monotonic() > max(deadline_s, self.follower.history.progress_s + stall_s):
+                break
             self.follower.wait_for_event(1.0)
+        return False
 
     def outcome(
         self, recording: Recording, delivered: DeliveryLog, *, system_target: SystemTarget | None = None
@@ -383,6 +422,7 @@ class ReplaySystem:
             data_loss_window_ms=DATA_LOSS_WINDOW_MS if any(is_power_cut(event) for event in recording.events) else 0,
             plots_until_s=self._wait_for_plots(state_checker),
             requirements=self.settings.requirements,
+            stall_s=0.0 if self.has_stalled else self.stall_s,
         )
         requests = system_target.get_replayed_requests() if system_target is not None else {}
         result = recording.with_manifest(
@@ -402,8 +442,26 @@ class ReplaySystem:
             result = result.with_manifest(incident=replayed.model_dump())
         result.results, result.summaries = tables, summaries
         result.events = [_with_answer(event, requests) for event in recording.events]
-        result = add_shown_results(result, self.results, self.settings)
+        result = add_shown_results(result, self.results, self.settings, self._get_outputs)
+        result.pictures += draw_pictures(self.settings.data, self.camera.name, _find_regraded(recording, result))
+        if self.has_stalled:
+            return replace(result, outputs=[])
         return result if has_faults else self._confirm_alerts(result)
+
+    def _get_outputs(self, task: OutputsTask) -> list[OutputTable]:
+        if self.has_stalled:
+            return []
+        if not self.settings.shadow:  # The caller has asked for the real destinations.
+            return publish_stored_night(task, settings=self.settings, stall_s=self.stall_s)
+
+        self._publisher.submit(task)
+        try:
+            answer = self._publisher.wait_for_answer(self.stall_s)
+        except StalledError as error:
+            self._give_up(error.message)
+            return []
+        self.problems += answer.problems
+        return answer.tables
 
     def _confirm_alerts(self, night: Recording) -> Recording:
         """Return a night without the alerts that its rules call for, if the head has not raised a single one."""
@@ -413,6 +471,17 @@ class ReplaySystem:
         if is_raised or night.outcome is None:
             return night
         return replace(night, outcome=night.outcome.model_copy(update={"alerts": []}))
+
+
+def _find_regraded(recorded: Recording, replayed: Recording) -> set[int]:
+    """Return the exposures that have another grade or other causes than in the recording."""
+    then = {(one.exposure, one.run, one.pipeline): one.verdict for one in recorded.summaries}
+    regraded = set()
+    for summary in replayed.summaries:
+        old, new = then.get((summary.exposure, summary.run, summary.pipeline)), summary.verdict
+        if old and new and (old.headline, old.causes) != (new.headline, new.causes):
+            regraded.add(summary.exposure)
+    return regraded
 
 
 def _with_answer(event: NightEvent, requests: Mapping[str, RequestRecord]) -> NightEvent:
@@ -467,6 +536,8 @@ def replay_night(
         Raised if the folder is not empty, an input is missing, or the night's faults or pipelines are not valid.
     StoreError
         Raised if the system does not start.
+    StalledError
+        Raised if this process hangs. A role that hangs is reported among the invariants.
     """
     if folder.exists() and any(folder.iterdir()):
         raise ConfigurationError("folder", f"{folder} is not empty")
@@ -490,31 +561,54 @@ def replay_night(
     with contextlib.ExitStack() as stack:
         stack.enter_context(use_night_pipelines(recording, folder))
         if recording.inputs is not None:
-            site_settings = restore_site(recording.inputs, finder, folder.absolute())
+            late_rows = [row for _, row in list_late_exclusions(night)]
+            site_settings = restore_site(recording.inputs, finder, folder.absolute(), late_rows=late_rows)
             options = replace(options, settings=site_settings | dict(options.settings or {}))
-        system = ReplaySystem(folder, camera, options)
-        validate_fault_targets(night, system.supervisor.role_names, has_bucket=system.bucket_proxy is not None)
+        system = ReplaySystem(folder, camera, options, stall_s=stall_s)
+        roles = tuple(
+            name for name in system.supervisor.role_names if name != PUBLISH_ROLE or not system.settings.shadow
+        )
+        validate_fault_targets(night, roles, has_bucket=system.bucket_proxy is not None)
         stack.enter_context(system)
         system.wait_until_up()
 
         system_target = SystemTarget(
             system.camera, system.board, control=system.control, results=system.results, follows_speed=not is_paced
         )
-        if is_paced:
-            switch_off_shedding(night, system_target)
+
+        def wait_until_settled(waited_s: float = 0.0) -> bool:
+            return system.wait_until_settled(player.delivered, system_target, waited_s=waited_s)
+
+        def before_step(step: Step) -> None:
+            with watch_progress(stall_s):
+                pacer.before_step(step)
+            if system.has_stalled:
+                night_clock.stop()
+
+        on_timeout = partial(wait_until_settled, stall_s)
         pacer = Pacer(
             night,
             system_target,
             system.results,
             builds=system.builds,
-            find_stalled=lambda: system.wait_until_settled(player.delivered, system_target, stall_s=stall_s),
+            overtaken=OvertakenJobs(night, system.board, system.results),
+            wait_until_settled=wait_until_settled,
             waits_for_events=is_paced,
         )
         exposure_limit = ExposureLimit(
-            system.follower, night, max_open=max_open or recording.manifest.system.max_open, stall_s=stall_s
+            system.follower,
+            night,
+            max_open=max_open or recording.manifest.system.max_open,
+            stall_s=stall_s,
+            on_timeout=on_timeout,
         )
         injector = FaultInjector(
-            system.supervisor, system.board, system.follower, bucket=system.bucket_proxy, condition_timeout_s=stall_s
+            system.supervisor,
+            system.board,
+            system.follower,
+            bucket=system.bucket_proxy,
+            condition_timeout_s=stall_s,
+            on_timeout=on_timeout,
         )
         player: Player = Player(
             night,
@@ -526,7 +620,7 @@ def replay_night(
             n_threads=max((os.cpu_count() or 2) // 2, 1),
             compress=False,
             before_exposure=exposure_limit if is_paced or math.isinf(night_clock.rate) else lambda _exposure: None,
-            before_step=pacer.before_step,
+            before_step=before_step,
             on_fault=injector,
             on_step=on_step,
             # Keep the night's speed, so that the timeouts of the last exposures also expire at that speed.
@@ -538,15 +632,15 @@ def replay_night(
             injector.finish()
         system.record_faults(injector.injected)
 
-        pacer.finish()
         answered = set() if night_clock.state is ClockState.STOPPED else list_answered_requests(night)
-        unfinished = pacer.stalled or system.wait_until_settled(
-            delivered, system_target, stall_s=stall_s, answered=answered
-        )
-        result = system.outcome(recording, delivered, system_target=system_target)
-        problems = [*player.progress.problems, *injector.problems, *unfinished]
+        with watch_progress(stall_s):
+            pacer.finish()
+            system.wait_until_settled(delivered, system_target, answered=answered)
+            result = system.outcome(recording, delivered, system_target=system_target)
+
+        problems = [*system.problems, *player.progress.problems, *injector.problems]
         if problems:
-            result = result.with_manifest(invariants=result.manifest.invariants | {"played": problems})
+            result = result.with_manifest(invariants=result.manifest.invariants | {PLAYED: problems})
         return result
 
 

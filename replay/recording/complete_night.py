@@ -2,6 +2,7 @@
 
 from collections.abc import Collection
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from rapid.board.requests.models import PROMPT
@@ -10,12 +11,15 @@ from rapid.definitions.pipeline.store import default_pipeline_registry, is_calib
 from rapid.head.calibs.planner import BuildPlanner
 from rapid.stores.results.store import ResultsStore
 from rapid.system.settings import RoleSettings
+from replay.recording.events import NightEvent, RequestEvent
 from replay.recording.models import PixelKind, RecordedSummary, Recording
 from replay.recording.night_calibs import NightCalibs
 from replay.recording.outcome import read_prompt_summaries
+from replay.recording.outputs.night import publish_stored_night
 from replay.recording.recorder import CollectedNight, save_recording
 from replay.recording.shown_results import add_shown_results
 from replay.recording.site_inputs import SiteInputs
+from replay.stalls import STALL_S, watch_progress
 
 MAX_KEPT_BYTES = 2_000_000_000
 """Total size of raws and calibs above which only their checksums are recorded, unless the user asks for the files."""
@@ -62,14 +66,40 @@ def save_complete_night(
 
     recording = replace(recording.with_manifest(camera_yaml=portable_definition(settings.camera)), inputs=inputs)
     if recording.summaries:
-        overtaken = calibs.find_overtaken()
+        overtaken = calibs.find_overtaken(map(_list_built_ids, recording.events))
         recording.summaries = [_mark_if_not_repeatable(summary, overtaken) for summary in recording.summaries]
-        recording = add_shown_results(recording, results, settings)
+        recording.events = _delay_builds(recording, calibs)
+        with watch_progress(STALL_S):
+            recording = add_shown_results(
+                recording, results, settings, partial(publish_stored_night, settings=settings)
+            )
 
     files = ((checksum, site.read(file)) for checksum, file in kept.items())
     return save_recording(
         recording, collected, camera, out, pixels=pixels, binning=binning, files=files, overwrite=overwrite
     )
+
+
+def _list_built_ids(event: NightEvent) -> set[str]:
+    """Return the calibs with which a request was answered."""
+    if not isinstance(event, RequestEvent):
+        return set()
+    return {str(value) for path, value in event.answer.items() if "/calib_ids/" in path}
+
+
+def _delay_builds(recording: Recording, calibs: NightCalibs) -> list[NightEvent]:
+    """Move each request for a calib behind the last exposure that lacked it, because a replay waits for its answer."""
+    arrivals_s = recording.arrivals_s
+
+    def delay(event: NightEvent) -> NightEvent:
+        lacking = calibs.list_processed_during_build(_list_built_ids(event))
+        if not isinstance(event, RequestEvent) or not lacking:
+            return event
+        if "exposures" not in event.spec.get("select", {}):
+            return event  # At another time, it would select other exposures.
+        return event.model_copy(update={"at_s": round(max(event.at_s, arrivals_s[lacking[-1]] + 0.001), 3)})
+
+    return sorted(map(delay, recording.events), key=lambda event: event.at_s)
 
 
 def _mark_if_not_repeatable(summary: RecordedSummary, overtaken: Collection[int]) -> RecordedSummary:

@@ -1,6 +1,8 @@
 """The models of a recorded night: manifest, results, and the night in memory."""
 
+import re
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from enum import StrEnum
 from pathlib import Path
 from typing import Any, Literal
@@ -9,6 +11,8 @@ from pydantic import AwareDatetime, Field, field_validator, model_validator
 
 from payloads.verdict.verdict import Cause, Verdict
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.refused_calibs import REFUSED_METRIC, read_refused_calibs
+from rapid.definitions.exposure.times import as_utc
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 from replay.recording.events import NightEvent, RawsEvent
@@ -109,6 +113,10 @@ class Incident(FrozenModel):
     wait: Wait | None = Field(default=None, description="Set if an exposure took much longer than its own jobs.")
 
 
+PLAYED = "played"
+"""The entry of `Manifest.invariants` with what has gone wrong in playing a night, such as a role that hangs."""
+
+
 class Manifest(FrozenModel):
     """The manifest of a recording."""
 
@@ -145,6 +153,11 @@ APPLIED_CALIBS = "applied calibs"
 """The name under which `ResultTable.details` lists the calibs that were applied."""
 
 
+def drop_calib_version(calib_id: str) -> str:
+    """Return a calib's id without its version, which counts the builds. A replay may need fewer."""
+    return re.sub(r"-v\d+$", "", calib_id)
+
+
 class ResultTable(FrozenModel):
     """The metrics of one exposure's detectors from one pipeline."""
 
@@ -163,6 +176,15 @@ class ResultTable(FrozenModel):
             if len(values) != len(self.detectors):
                 raise ValueError(f"{name} has {len(values)} values for {len(self.detectors)} detectors")
         return self
+
+    def read_tried_calibs(self) -> dict[int, set[str]]:
+        """Return by detector the calibs that were applied or refused, without versions; empty before format 3."""
+        tried = {}
+        for detector, applied in zip(self.detectors, self.details.get(APPLIED_CALIBS, ()), strict=False):
+            tried[detector] = set(str(applied or "").split())
+        for detector, refused in zip(tried, self.metrics.get(REFUSED_METRIC, ()), strict=False):
+            tried[detector].update(map(drop_calib_version, read_refused_calibs({REFUSED_METRIC: refused})))
+        return tried
 
 
 class RecordedVerdict(FrozenModel):
@@ -224,7 +246,7 @@ class RecordedSummary(FrozenModel):
     verdict: RecordedVerdict | None = Field(default=None, description="With hindsight, as the night's report has it.")
     first_verdict: str = Field(default="", description="The headline of the verdict at the time.")
     checks: dict[str, Scalar] = Field(default_factory=dict, description="The values that the verdict has graded.")
-    not_repeatable: str = Field(default="", description="Why no replay can give these values; empty if one can.")
+    not_repeatable: str = Field(default="", description="Why a replay may be unable to give these values.")
     is_outdated: bool = Field(default=False, description="Whether a job failed after it, which makes no new summary.")
 
 
@@ -305,6 +327,18 @@ class Recording:
     def n_raws(self) -> int:
         """Number of raws."""
         return sum(len(event.detectors) for event in self.events if isinstance(event, RawsEvent))
+
+    def list_entries(self, table: str) -> list[tuple[float, dict[str, Any]]]:
+        """Return the rows that observers have entered into a table, each with its time in the night [s]."""
+        rows = self.inputs.rows.get(table, []) if self.inputs else []
+        times = (as_utc(datetime.fromisoformat(str(row["created_at"]))) for row in rows)
+        return [((time - self.manifest.began_at).total_seconds(), row) for time, row in zip(times, rows, strict=True)]
+
+    @property
+    def arrivals_s(self) -> dict[int, float]:
+        """The time of each exposure's last raw [s]."""
+        arrivals = (event for event in self.events if isinstance(event, RawsEvent))
+        return {event.exposure: event.at_s + max(event.after_ms, default=0) / 1000 for event in arrivals}
 
     def with_manifest(self, **changes: Any) -> "Recording":
         """Return the recording with some fields of its manifest changed."""

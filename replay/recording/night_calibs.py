@@ -1,7 +1,7 @@
 """Find out which calibs a night had from before, and when it built the others."""
 
 import contextlib
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from functools import cached_property
@@ -129,17 +129,31 @@ class NightCalibs:
                 late[calib.calib_id] = max(exposures, key=self._positions.__getitem__)
         return late
 
-    def find_overtaken(self) -> set[int]:
+    def list_processed_during_build(self, calib_ids: Collection[str]) -> list[int]:
+        """Return the exposures that came after the inputs of some calibs, but lacked them, in the order of arrival."""
+        exposures: set[int] = set()
+        for calib in self._built:
+            if calib.calib_id in calib_ids:
+                last_input = max(map(self._positions.__getitem__, calib.inputs))
+                exposures.update(one for one in self._list_processed_before(calib) if self._positions[one] > last_input)
+        return sorted(exposures, key=self._positions.__getitem__)
+
+    def find_overtaken(self, requested: Iterable[Collection[str]] = ()) -> set[int]:
         """Return the exposures in which a CCD had a new calib, although another CCD or a later exposure lacked it.
 
-        A replay builds between two exposures, so it cannot repeat their results, unless they are processed again.
+        ``requested`` has the ids of the calibs that each request has built. What was processed meanwhile counts too.
         """
         last_before = self.find_late()
         for build in (summary for summary in self._summaries if summary.is_build):
             calib_ids = (calib.calib_id for calib in self._list_calibs_of(build))
             last_before |= dict.fromkeys(calib_ids, self._find_last_before(build))
 
-        overtaken = set()
+        overtaken: set[int] = set()
+        for requested_ids in requested:
+            if lacking := self.list_processed_during_build(requested_ids):
+                last_before |= dict.fromkeys(requested_ids, lacking[-1])
+                overtaken.update(lacking)
+
         for job in chain.from_iterable(self._jobs_by_detector.values()):
             for calib_id in job.calib_ids & last_before.keys():
                 if self._positions[job.exposure] <= self._positions[last_before[calib_id]]:

@@ -7,6 +7,7 @@ from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore
 from replay.recording.models import RecordedSummary, ResultTable
+from replay.stalls import with_progress
 
 SIGNIFICANT_DIGITS = 7
 """Significant digits in a recording: more than any tolerance needs, and about half as many as a float64 has."""
@@ -121,7 +122,7 @@ def read_outcome(
     """Return the results and summaries of some exposures, all runs."""
     tables: list[ResultTable] = []
     summaries: list[RecordedSummary] = []
-    for exposure in sorted(exposures):
+    for exposure in with_progress(sorted(exposures)):
         tables += result_tables(results.results(exposure, camera=camera))
         failed = {
             (str(row["job_id"]).partition(".")[0], row["pipeline"], row["detector"])

@@ -10,8 +10,9 @@ import numpy as np
 
 from payloads.focus.intended_defocus import find_camera_defocus_mm
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
-from rapid.definitions.exposure.naming import raw_key
+from rapid.definitions.exposure.naming import make_obs_id, raw_key
 from rapid.errors import ConfigurationError
 from replay.recording.file_finder import FileFinder
 from replay.recording.files import read_pixels
@@ -136,9 +137,23 @@ class RawRegenerator:
             )
         return planned
 
+    def _describe_unread(self, exposure_id: int) -> PlannedExposure:
+        """Return the parameters of an exposure. If it had no readable raw, they are those of its nearest neighbour."""
+        described = self.recording.exposures
+        if exposure_id in described or not described:
+            return self.exposure(exposure_id)
+
+        nearest = described[min(described, key=lambda other: abs(other - exposure_id))]
+        day_obs, seq_num = exposure_id_to_day_obs(exposure_id), exposure_id_to_seq_num(exposure_id)
+        code, controller, *_ = nearest.obs_id.split("_")
+        obs_id = make_obs_id(code, controller, day_obs, seq_num)
+        return nearest.model_copy(
+            update={"exposure_id": exposure_id, "obs_id": obs_id, "day_obs": day_obs, "seq_num": seq_num}
+        )
+
     def sidecar(self, exposure_id: int, detectors: tuple[str, ...]) -> RegeneratedRaw:
         """Return the sidecar file that lists the detectors of an exposure."""
-        exposure = self.exposure(exposure_id)
+        exposure = self._describe_unread(exposure_id)
         base = raw_key(self.camera.name, exposure.obs_id, "R").rsplit("/", 1)[0]
         numbers = tuple(self._detector(name).id for name in detectors)
         listed = exposure.model_copy(update={"detectors": numbers})
@@ -154,7 +169,8 @@ class RawRegenerator:
         """
         if detector_name in self._raw_files.get(exposure_id, {}):
             return self._read_original(exposure_id, detector_name, problem)
-        exposure, detector = self.exposure(exposure_id), self._detector(detector_name)
+        exposure = self._describe_unread(exposure_id) if problem else self.exposure(exposure_id)
+        detector = self._detector(detector_name)
         key = raw_key(self.camera.name, exposure.obs_id, detector_name)
         if not problem and not self.recording.headers.has(exposure_id, detector_name):
             raise ConfigurationError("headers.txt", f"there is no header for exposure {exposure_id}")

@@ -1,12 +1,10 @@
 """Read what users see of a night besides its metrics: verdicts, alerts, calibs, amplifiers, tables and pictures."""
 
-import base64
 import contextlib
 import json
 import math
-import re
 import zlib
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any
@@ -21,7 +19,6 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError
 from rapid.head.calibs.decide import SEQUENCE_TYPES
 from rapid.judging.verdicts import judge_stored_night
-from rapid.reports.thumbnails import thumbnail
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.models import DetectorResult, ExposureSummary, Scalar
@@ -32,20 +29,28 @@ from replay.recording.models import (
     ALERTS,
     APPLIED_CALIBS,
     NightOutcome,
-    Picture,
+    OutputTable,
     RecordedSummary,
     RecordedVerdict,
     Recording,
     ResultTable,
+    drop_calib_version,
 )
 from replay.recording.night_calibs import read_built_calibs
 from replay.recording.outcome import read_prompt_summaries, round_for_recording
-from replay.recording.outputs.night import record_outputs, remove_timing
+from replay.recording.outputs.night import OutputsTask
+from replay.recording.outputs.selection import record_selections
+from replay.recording.outputs.tables import remove_timing
+from replay.recording.pictures import make_pictures
+from replay.stalls import with_progress
 
-PICTURE_SIDE_PX = 320
 
-
-def add_shown_results(recording: Recording, results: ResultsStore, settings: RoleSettings) -> Recording:
+def add_shown_results(
+    recording: Recording,
+    results: ResultsStore,
+    settings: RoleSettings,
+    get_outputs: Callable[[OutputsTask], list[OutputTable]],
+) -> Recording:
     """Return a recording whose metrics are completed with everything else that the stores have of its exposures."""
     camera = recording.camera()
     products = open_products(settings.products)
@@ -60,7 +65,7 @@ def add_shown_results(recording: Recording, results: ResultsStore, settings: Rol
     has_late_input = recording.inputs is not None and recording.inputs.has_late_input
     judged = []
     published = []
-    for recorded in recording.summaries:
+    for recorded in with_progress(recording.summaries):
         stored = results.latest_summary(camera.name, recorded.exposure, pipeline=recorded.pipeline, run=recorded.run)
         first = stored.verdict if stored else None
         final = hindsight.get((recorded.exposure, recorded.run, recorded.pipeline), first)
@@ -68,18 +73,21 @@ def add_shown_results(recording: Recording, results: ResultsStore, settings: Rol
             first = final  # A replay has that input from the start, so only hindsight can agree.
         judged.append(_add_verdicts(recorded, first, final))
         if stored is not None and stored.run == PROMPT:
-            published.append(remove_timing(stored).model_copy(update={"verdict": first}))
+            published.append(stored.model_copy(update={"verdict": first}))
+
+    ordered = sorted(published, key=lambda one: (one.exposure, one.is_build, one.pipeline))
+    outputs = get_outputs(OutputsTask(summaries=ordered, has_other_verdicts=has_late_input))
 
     return replace(
         recording,
         summaries=judged,
-        results=[_add_details(table, camera, results, products) for table in recording.results],
+        results=[_add_details(table, camera, results, products) for table in with_progress(recording.results)],
         outcome=NightOutcome(
-            alerts=sorted(_list_alerts(published, camera, settings)),
+            alerts=sorted(_list_alerts(list(map(remove_timing, published)), camera, settings)),
             calibs=_describe_calibs(results, camera, exposures),
         ),
-        outputs=record_outputs(published, camera, results, settings),
-        pictures=list(_make_pictures(summaries, products)),
+        outputs=[*record_selections(ordered, camera), *outputs],
+        pictures=list(make_pictures(summaries, products)),
     )
 
 
@@ -106,8 +114,7 @@ def _add_details(table: ResultTable, camera: Camera, results: ResultsStore, prod
 
 
 def _list_details(result: DetectorResult, products: ProductsStore) -> Iterator[tuple[str, Scalar]]:
-    # The version at the end of an id counts the builds, of which a replay may need fewer.
-    yield APPLIED_CALIBS, " ".join(sorted(re.sub(r"-v\d+$", "", calib) for calib in result.provenance.calibs.values()))
+    yield APPLIED_CALIBS, " ".join(sorted(map(drop_calib_version, result.provenance.calibs.values())))
     for amp, values in result.amps.items():
         for name, value in values.items():
             yield f"amplifier {amp}/{name}", value
@@ -212,11 +219,3 @@ def _describe_calibs(results: ResultsStore, camera: Camera, exposures: Collectio
         ]
         descriptions[name] = ", ".join([*facts, *calib.failures])
     return dict(sorted(descriptions.items()))
-
-
-def _make_pictures(summaries: Sequence[ExposureSummary], products: ProductsStore) -> Iterator[Picture]:
-    for summary in summaries:
-        if summary.verdict is not None and "mosaic" in summary.products:
-            with contextlib.suppress(NotFoundError):  # Pictures expire.
-                jpeg = thumbnail(products, summary.products["mosaic"], side_px=PICTURE_SIDE_PX)
-                yield Picture(exposure=summary.exposure, jpeg=base64.b64encode(jpeg).decode())

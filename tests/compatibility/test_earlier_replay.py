@@ -9,10 +9,11 @@ from tests.compatibility.archives import unpack
 
 @pytest.mark.slow("a whole night through real processes")
 @pytest.mark.timeout(600)
-def test_a_recording_in_format_4_passes_with_its_outputs(tmp_path, monkeypatch):
+@pytest.mark.parametrize("name", ["played", "recording"])
+def test_a_recording_in_format_4_passes_with_its_outputs(name, tmp_path, monkeypatch):
     for variable in ("RAPID_CAMERA_PATH", "RAPID_PIPELINE_PATH"):
         monkeypatch.setenv(variable, "")
-    folder = unpack("1ca9a94a") / "played"
+    folder = unpack("1ca9a94a") / name
     night = read_recording(folder)
     assert len(night.outputs) == len((folder / "outputs.jsonl").read_text().splitlines()) > 0
 

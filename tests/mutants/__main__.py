@@ -30,7 +30,7 @@ import sys
 from pathlib import Path
 from replay.checking.expected_results import accept_replay, check_replay
 from replay.checking.golden_nights import read_story, record_story
-from replay.checking.findings import FindingKind
+from replay.checking.report import render_text
 from replay.recording.files import NIGHTS, read_recording
 from replay.playing.system import replay_night
 name, folder, stall_s = sys.argv[1], Path(sys.argv[2]), float(sys.argv[3])
@@ -42,10 +42,8 @@ if story.exists():
     if not expected.exists():
         accept_replay(expected, found)
 report = check_replay(expected, found)
-# A violated invariant is the most informative finding, and a stalled night the least.
-first = sorted(report.findings, key=lambda one: (one.where == "played", one.kind is not FindingKind.INVARIANT))
-for finding in first[:1]:
-    print(f"{finding.kind.value}: {finding.where}: {finding.message}"[:200])
+if report.findings:
+    print(" ".join(render_text(report).splitlines()[0].split())[:200])
 sys.exit(3 if report.findings else 0)
 """
 

@@ -23,8 +23,8 @@
   nights: [worker_massacre]
 - name: no re-gather
   file: rapid/board/dispatch/lua/00_base.lua
-  find: "elseif has_new_outcomes(c, batch, tonumber(f[3]), tonumber(f[12] or '')) or (complete and f[10] == '1') or f[11] == '1' then"
-  replace: "elseif false then"
+  find: "return has_become_complete or has_awaited_raws\n    or "
+  replace: "return false and "
   why: I4. Results that arrive after the summary are never shown.
   nights: [late_detectors]
 - name: gathered twice
@@ -88,7 +88,7 @@
 
 # What observers, scripts and other systems are told. The night troubled.yaml is in this folder.
 - name: an ellipticity changes sign
-  file: payloads/quality/payload.py
+  file: payloads/quality/metrics.py
   find: '"psf_e2": stars.e2,'
   replace: '"psf_e2": -stars.e2,'
   why: The direction of elongated stars is wrong.
@@ -141,6 +141,48 @@
   replace: "(layout.cell(i).row + layout.cell(i).column) % 2 == 0"
   why: The CCDs that an operator has selected come last.
   nights: [troubled]
+- name: the fan-out ignores the pattern
+  file: rapid/head/fan_out.py
+  find: "backlog_reasons=choice.backlog_reasons,"
+  replace: ""
+  why: Every CCD is queued at once, so that no load can be shed.
+  nights: [ocs_session]
+- name: the fan-out forgets what it has deferred
+  file: rapid/head/batch_specs.py
+  find: "superseded=plan.superseded,"
+  replace: ""
+  why: Every CCD is queued at once, although the plan was right.
+  nights: [cloudy]
+- name: the publisher ignores the night's events
+  file: rapid/publish/role.py
+  find: "if key.run != PROMPT:"
+  replace: "if key.run == PROMPT:"
+  why: RubinTV gets no live updates.
+  nights: [ocs_session]
+- name: the publisher wakes no destination
+  file: rapid/publish/role.py
+  find: "leader_tasks.append(self._wake_sinks())"
+  replace: pass
+  why: The active optics and the pointing script wait for the next periodic search.
+  nights: [ocs_session]
+- name: the publisher has no ConsDB
+  file: rapid/system/publish.py
+  find: "    if settings.publish_consdb:"
+  replace: "    if False:"
+  why: The database stays empty.
+  nights: [ocs_session]
+- name: the publisher has no sender of alerts
+  file: rapid/system/publish.py
+  find: "alert_senders if settings.has_duty"
+  replace: "alert_senders if not settings.has_duty"
+  why: Nobody is paged.
+  nights: [ocs_session]
+- name: the publisher resolves open alerts
+  file: rapid/publish/alerts/decide.py
+  find: "if notified_severity and not alert.is_open:"
+  replace: "if notified_severity and alert.is_open:"
+  why: The sender triggers and resolves an alert without end.
+  nights: [ocs_session]
 - name: RubinTV calls everything Good
   file: rapid/publish/rubintv/decide.py
   find: "fold_out(verdict.word,"

@@ -1,1 +1,1 @@
-"""Record what leaves the system, by running its own senders on a settled night, with stand-ins for the destinations."""
+"""Record what leaves the system. The real publish role runs, and all of its destinations are recorders."""

@@ -1,22 +1,16 @@
 """Record each alert that the head raises, and each message that a receiver gets about it.
 
 The alerts of a running head depend on the order in which exposures are finished, and so on the machine. Here the head's
-own service gets the settled summaries one by one, and the publisher's own sender runs after each of them.
+own service gets the settled summaries one by one, and the publish role sends what is due after each of them.
 """
 
-import asyncio
 import contextlib
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import UTC, datetime
-from pathlib import Path
 from typing import Any, cast
 
-from pydantic import Field
-
-from rapid.alerts.messages import Message
 from rapid.alerts.rules import AlertRule, SystemValue
-from rapid.base.runtime.threads import start_in_thread
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.event_feed import EventSubscription
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
@@ -24,15 +18,12 @@ from rapid.definitions.camera.models import Camera
 from rapid.head.alerts.settings import AlertSettings
 from rapid.head.alerts.watch import AlertService
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
-from rapid.publish.alerts.channels.webhook import Webhook
-from rapid.publish.alerts.compose import AlertMessageComposer
-from rapid.publish.alerts.sender import AlertSender
 from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.store import ResultsStore, open_results
+from rapid.stores.results.store import ResultsStore
 from replay.recording.models import ALERTS, OutputTable
-from replay.recording.outputs.stand_ins import STAND_IN_URL, HeldOutbox
+from replay.recording.outputs.role import RecordedRole
 from replay.recording.outputs.tables import make_table
 
 VALUES_OF_EXPOSURES = frozenset(
@@ -44,10 +35,14 @@ TIME_OF_DAY = re.compile(r"\b\d\d:\d\d\b")
 """In a message, this is the time of the replay, and not that of the night."""
 
 
-def record_alerts(
-    summaries: Sequence[ExposureSummary], camera: Camera, rules: Sequence[AlertRule], scratch: Path
+async def record_alerts(
+    summaries: Iterable[ExposureSummary],
+    camera: Camera,
+    rules: Sequence[AlertRule],
+    results: ResultsStore,
+    role: RecordedRole,
 ) -> list[OutputTable]:
-    """Return the alerts and the messages that each summary causes. The summaries must be in the order of the night."""
+    """Return the alerts and the messages that each summary causes. ``role`` runs on ``results``, which is empty."""
     repeatable_rules = [
         rule.model_copy(update={"analysis": None, "cooldown_s": 0.0})  # A cooldown is measured in real time.
         for rule in rules
@@ -55,11 +50,9 @@ def record_alerts(
     ]
     settings = ServiceSettings(alerts=AlertSettings(rules=repeatable_rules))
 
-    with contextlib.closing(open_results(str(scratch / "alerts.sqlite"))) as results:
-        night = _OrderedNight(summaries, camera.name, results)
-        service = _SummaryAlerts(LeaderContext(camera, cast("AsyncJobQueue", night), results, settings=settings))
-        # The caller's thread may have an event loop already.
-        start_in_thread(asyncio.run, service.follow(cast("EventSubscription", night))).result()
+    night = _OrderedNight(summaries, camera.name, results, role)
+    service = _SummaryAlerts(LeaderContext(camera, cast("AsyncJobQueue", night), results, settings=settings))
+    await service.follow(cast("EventSubscription", night))
     return night.tables
 
 
@@ -72,23 +65,12 @@ class _SummaryAlerts(AlertService):
             await self._follow_events(events)
 
 
-class _StandInReceiver(Webhook):
-    """A webhook that keeps its messages."""
-
-    messages: list[Message] = Field(default_factory=list)
-
-    @property
-    def address(self) -> str:
-        return self.webhook
-
-    def send(self, message: Message) -> None:
-        self.messages.append(message)
-
-
 class _OrderedNight:
     """Stands in for the job queue. The service reads the next event only when it has dealt with the last one."""
 
-    def __init__(self, summaries: Sequence[ExposureSummary], camera: str, results: ResultsStore) -> None:
+    def __init__(
+        self, summaries: Iterable[ExposureSummary], camera: str, results: ResultsStore, role: RecordedRole
+    ) -> None:
         self.tables: list[OutputTable] = []
         self._summaries = iter(summaries)
         self._current: ExposureSummary | None = None
@@ -96,13 +78,7 @@ class _OrderedNight:
         self._results = results
         self._store = AlertStore(results.engine)
         self._changed_ids: set[int] = set()
-
-        self._receiver = _StandInReceiver(webhook=STAND_IN_URL)
-        composer = AlertMessageComposer("", results)
-        self._sender = AlertSender(
-            ALERTS, self._receiver, self._store, composer, title=ALERTS, camera=camera, may_send=lambda: True
-        )
-        self._sender.outbox = self._outbox = HeldOutbox(self._sender)
+        self._role = role
 
     async def publish(self, _kind: EventKind, *, data: Mapping[str, Any]) -> None:
         """Note the alert that an event announces."""
@@ -137,21 +113,17 @@ class _OrderedNight:
         return rows
 
     async def _take_messages(self) -> dict[str, Any]:
-        await self._sender.offer_due()
-        for parcel in self._outbox.messages.values():
-            if body := parcel.make():
-                self._sender.send(parcel, body)
-        self._outbox.messages.clear()
+        await self._role.wait_until_sent()
 
-        rows = {}
-        for message in self._receiver.messages:
+        rows: dict[str, Any] = {}
+        for _, _, message in self._role.inbox.take(ALERTS):
             # The ids differ in each run. The body repeats the others, which rewording would cut off or rename.
-            row = self._receiver.make_document(message) | dict.fromkeys(
-                ("alert_id", "incident_id", "subject", "numbers")
-            )
+            row = message | dict.fromkeys(("alert_id", "incident_id", "subject", "numbers"))
             for name, text in row.items():
                 if isinstance(text, str):
                     row[name] = TIME_OF_DAY.sub("hh:mm", text)
-            rows[f"{message.alert.problem.key} ({message.status.value})"] = row
-        self._receiver.messages.clear()
+
+            alert = self._store.get(self._camera, message["alert_id"])
+            row_name = f"{alert.problem.key} ({message['status']})"
+            rows[f"{row_name} again" if rows.get(row_name) == row else row_name] = row
         return rows

@@ -3,9 +3,12 @@
 import re
 import zlib
 from collections.abc import Iterator, Mapping
+from dataclasses import fields
+from datetime import UTC, datetime
 from typing import Any
 
-from rapid.stores.results.models import Scalar
+from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
+from rapid.stores.results.models import DetectorStatus, ExposureSummary, GatherReason, Scalar
 from replay.recording.models import OutputTable
 from replay.recording.outcome import round_for_recording
 
@@ -16,6 +19,24 @@ PROVENANCE_FIELD = re.compile(
     r"(.*[_/])?(version|hash|sha256|payloads|afterburner_metrics|calib_id)|calibs|(.*/)?(provenance|products)/.*"
 )
 """The fields that change with each release or each run, although the results do not."""
+
+
+def remove_timing(summary: ExposureSummary) -> ExposureSummary:
+    """Return a summary without whatever depends on when, where and how fast it was made."""
+    stamp_fields = {field.name for field in fields(ArrivalStamp)}
+    detectors = {number: DetectorStatus(state=status.state) for number, status in summary.detectors.items()}
+
+    return summary.model_copy(
+        update={
+            "info": {name: value for name, value in summary.info.items() if name not in stamp_fields},
+            "detectors": detectors,
+            "version": 1,
+            "token": 0,
+            "reason": GatherReason.COMPLETE,
+            "timings": {},
+            "gathered_at": datetime.strptime(str(summary.day_obs), "%Y%m%d").replace(tzinfo=UTC),
+        }
+    )
 
 
 def make_table(destination: str, name: str, exposure: int | None, rows: Mapping[str, Any]) -> OutputTable:

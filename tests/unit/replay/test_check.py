@@ -16,6 +16,7 @@ from replay.cli import replay_app
 from replay.playing.machine_speed import measure_benchmark_s
 from replay.recording.events import RequestEvent
 from replay.recording.files import read_pixels, read_recording, write_recording
+from replay.recording.input_models import NightInputs
 from replay.recording.models import (
     APPLIED_CALIBS,
     Manifest,
@@ -25,6 +26,8 @@ from replay.recording.models import (
     Recording,
     ResultTable,
 )
+from replay.simulated.plan import make_plan
+from replay.simulated.recording_of_plan import recording_of_plan
 
 FIRST_EXPOSURE = 2026112000001
 
@@ -381,16 +384,85 @@ def test_a_change_of_anything_that_users_see_is_one_finding(night, change, words
     assert words in f"{finding.where}: {finding.message}"
 
 
-def test_a_failure_begins_with_the_verdicts_and_fits_on_one_screen(night):
+def test_a_failure_begins_with_the_earliest_stage_and_shows_every_kind_on_one_screen(night):
     then, now = (with_outcome(night, text=text, action=text, components=()) for text in ("By −118 µm.", "By +118 µm."))
     assert compare_recordings(with_outcome(night, text="By −118 µm."), now).is_good, "an earlier format has no facts"
     for number in range(100):
         change_metric(then, f"metric_{number}", (1.0, 1.0))
         change_metric(now, f"metric_{number}", (2.0, 2.0))
+    for recording, value in ((then, 1.0), (now, 2.0)):
+        change_metric(recording, "variance_level", (100 + value, 100.0))
+        answer = {f"{FIRST_EXPOSURE} quicklook/metric_{number}_median": value for number in range(100)}
+        recording.events[0] = recording.events[0].model_copy(update={"answer": answer | {"focus/n_points": 8 - value}})
 
-    lines = render_text(compare_recordings(then, now)).splitlines()
-    assert [line.strip() for line in lines[:2]] == [f"{FIRST_EXPOSURE} was: By −118 µm.", "now: By +118 µm."]
-    assert len(lines) <= 35
+    text = render_text(compare_recordings(then, now))
+    assert re.match(r"ISR .* variance_level: 102 instead of 101", text)
+    assert re.search(r"metric_0.* was: By −118 µm.* now: By \+118 µm.* n_points: 6 instead of 7", text, re.DOTALL)
+    assert len(text.splitlines()) <= 35
+
+
+def test_a_changed_master_is_reported_before_the_isr_that_applies_it(night, replayed):
+    for recording, value in ((night, 1.0), (replayed, 2.0)):
+        change_metric(recording, "calib_id", ("a", "b"))
+        change_metric(recording, "calib_mean_electron", (value, value))
+        recording.results[1] = recording.results[1].model_copy(update={"metrics": {"image_mean_electron": (value, 0)}})
+    lines = render_text(compare_recordings(night, replayed)).splitlines()
+    assert [line.split()[0] for line in lines[:2]] == ["calibs", "ISR"]
+
+
+FINDING = "The flat is faint: its level is 35.7 e⁻ (test LEVEL, limit 200 e⁻) in R22_S01 C00"
+REFUSAL = "Cam-094-dark-20260713T200652-v1: it adds more noise than it removes"
+
+
+@pytest.mark.parametrize(
+    ("metric", "old", "new", "is_good"),
+    [
+        ("verify_finding", FINDING, FINDING.replace(" in ", " on "), True),
+        ("verify_finding", FINDING, "R22_S01 C00 has only 35.7 e⁻, but LEVEL needs 200 e⁻", True),
+        ("verify_finding", f"{FINDING} and R22_S…", f"{FINDING}, and R22_…", True),
+        ("verify_action", "Repeat the flat.", "Retake it.", True),
+        ("calibs_refused", REFUSAL, REFUSAL.replace("it adds", "it brings"), True),
+        ("verify_finding", FINDING, FINDING.replace("S01", "S02"), False),
+        ("verify_finding", FINDING, FINDING.replace("200", "300"), False),
+        ("verify_action", "Repeat the flat.", "", False),
+        ("verify_cause", "READ_NOISE dead", "READ_NOISE noisy", False),
+        ("verify_failures", "R22_S01 C00 LEVEL", "R22_S01 C00 NOISE", False),
+        ("verify_failures", "R22_S01 C00 LEVEL and 3 more", "R22_S01 C00 LEVEL and 4 more", False),
+        ("calibs_refused", REFUSAL, REFUSAL.replace("dark", "bias"), False),
+    ],
+)
+def test_a_metric_in_words_is_compared_by_its_facts(night, replayed, metric, old, new, is_good):
+    change_summary(night, metrics={metric: old})
+    change_summary(replayed, metrics={metric: new})
+    assert compare_recordings(night, replayed).is_good is is_good
+
+
+@pytest.mark.parametrize(("applied", "is_repeated"), [("bias", True), ("bias flat", False)])
+def test_the_fit_of_a_sweep_is_left_out_only_if_a_late_calib_was_not_repeated(night, applied, is_repeated):
+    sweep = {"kind": "focus_sweep", "positions_mm": [-0.1, 0.0, 0.1], "physical_filter": "r_03"}
+    night.exposures = recording_of_plan(
+        make_plan({"camera": "LSSTComCam", "day_obs": 20261120, "blocks": [sweep]})
+    ).exposures
+    then, now = with_outcome(night), with_outcome(night, details={APPLIED_CALIBS: ("bias", applied)})
+    change_summary(then, not_repeatable="a calib came late")
+    for recording, value in ((then, 1.0), (now, 2.0)):
+        change_summary(recording, 2, metrics={"best_focus_mm": value, "n_stars_median": value})
+
+    report = compare_recordings(then, now)
+    topics = {finding.topic for finding in report.findings}
+    assert "n_stars_median" in topics
+    assert ("best_focus_mm" in topics) is is_repeated
+    assert ("note: the verdicts and fits of" in render_text(report)) is not is_repeated
+
+
+@pytest.mark.parametrize(("loop_s", "is_good"), [(None, True), (0.03, False)])
+def test_an_unfinished_backlog_is_excused_only_in_a_live_night(night, replayed, loop_s, is_good):
+    night.inputs = NightInputs()
+    change_summary(night, n_finished=1, not_finished={"superseded": (95,)})
+    night.results[0] = night.results[0].model_copy(update={"detectors": (94,), "metrics": {}})
+    report = compare_recordings(night.with_manifest(loop_s=loop_s), replayed)
+    assert report.is_good is is_good
+    assert ("had not finished its backlog" in render_text(report)) is is_good
 
 
 def test_a_reworded_verdict_is_no_finding(night):
@@ -431,3 +503,11 @@ def test_a_failed_replay_is_not_accepted(night, replayed, tmp_path):
     before = (tmp_path / "a.zip").read_bytes()
     assert run_check(tmp_path, "--accept") == 1
     assert (tmp_path / "a.zip").read_bytes() == before
+
+
+@pytest.mark.parametrize(("fields", "is_good"), [(["exposure_id"], True), (["exposure_id", "verdict"], False)])
+def test_an_answer_that_came_before_the_backlog_is_left_out(night, fields, is_good):
+    then, now = with_outcome(night), with_outcome(night, answer=False)
+    for recording in (then, now):
+        recording.events[0].answer.update({f"{FIRST_EXPOSURE} quicklook/{name}": None for name in fields})
+    assert compare_recordings(then, now).is_good is is_good
