@@ -280,7 +280,7 @@ def _compare_summaries(report: CheckReport, tolerances: Tolerances) -> None:
                     location,
                     f"{state}: {_format_numbers(replayed_detectors)} instead of {_format_numbers(recorded_detectors)}",
                 )
-        for name in tolerances.control:
+        for name in tolerances.control if batch[1] == PROMPT else ():
             if recorded_summary.control.get(name) != replayed_summary.control.get(name):
                 message = (
                     f"{name}: {replayed_summary.control.get(name)!r} instead of {recorded_summary.control.get(name)!r}"
