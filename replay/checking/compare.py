@@ -25,7 +25,7 @@ from replay.checking.tolerances import Tolerance, Tolerances
 from replay.checking.unrepeated import UNFINISHED_BACKLOG, Batch, Unrepeated, find_other_choices, find_unrepeated
 from replay.recording.dead_letters import find_unreproduced_errors
 from replay.recording.events import RequestEvent
-from replay.recording.models import APPLIED_CALIBS, SELECTION, RecordedSummary, Recording, ResultTable
+from replay.recording.models import APPLIED_CALIBS, SELECTION, TRIED_CALIBS, RecordedSummary, Recording, ResultTable
 
 
 @dataclass
@@ -364,7 +364,7 @@ def _compare_rows(
 def _read_row(table: ResultTable, detector: int, *, with_details: bool) -> dict[str, Scalar]:
     index = table.detectors.index(detector)
     columns = table.metrics | table.details if with_details else table.metrics
-    return {name: values[index] for name, values in columns.items()}
+    return {name: values[index] for name, values in columns.items() if name != TRIED_CALIBS}
 
 
 def _compare_values(

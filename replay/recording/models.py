@@ -11,7 +11,7 @@ from pydantic import AwareDatetime, Field, field_validator, model_validator
 
 from payloads.verdict.verdict import Cause, Verdict
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.refused_calibs import REFUSED_METRIC, read_refused_calibs
+from rapid.definitions.exposure.calib_trials import REFUSED_METRIC, CalibTrials
 from rapid.definitions.exposure.times import as_utc
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
@@ -152,6 +152,9 @@ class Manifest(FrozenModel):
 APPLIED_CALIBS = "applied calibs"
 """The name under which `ResultTable.details` lists the calibs that were applied."""
 
+TRIED_CALIBS = "tried calibs"
+"""Likewise for those that were tried on an image. They tell a replay which ones existed, and are not compared."""
+
 
 def drop_calib_version(calib_id: str) -> str:
     """Return a calib's id without its version, which counts the builds. A replay may need fewer."""
@@ -178,12 +181,15 @@ class ResultTable(FrozenModel):
         return self
 
     def read_tried_calibs(self) -> dict[int, set[str]]:
-        """Return by detector the calibs that were applied or refused, without versions; empty before format 3."""
+        """Return by detector the calibs that were applied or tried, without versions; empty before format 3."""
         tried = {}
         for detector, applied in zip(self.detectors, self.details.get(APPLIED_CALIBS, ()), strict=False):
             tried[detector] = set(str(applied or "").split())
         for detector, refused in zip(tried, self.metrics.get(REFUSED_METRIC, ()), strict=False):
-            tried[detector].update(map(drop_calib_version, read_refused_calibs({REFUSED_METRIC: refused})))
+            trials = CalibTrials.from_earlier_result({REFUSED_METRIC: refused})
+            tried[detector].update(map(drop_calib_version, trials.refused))
+        for detector, others in zip(tried, self.details.get(TRIED_CALIBS, ()), strict=False):
+            tried[detector].update(str(others or "").split())
         return tried
 
 

@@ -28,6 +28,7 @@ from rapid.system.settings import RoleSettings
 from replay.recording.models import (
     ALERTS,
     APPLIED_CALIBS,
+    TRIED_CALIBS,
     NightOutcome,
     OutputTable,
     RecordedSummary,
@@ -115,6 +116,9 @@ def _add_details(table: ResultTable, camera: Camera, results: ResultsStore, prod
 
 def _list_details(result: DetectorResult, products: ProductsStore) -> Iterator[tuple[str, Scalar]]:
     yield APPLIED_CALIBS, " ".join(sorted(map(drop_calib_version, result.provenance.calibs.values())))
+    if tried := result.calib_trials.calib_ids:
+        yield TRIED_CALIBS, " ".join(sorted(map(drop_calib_version, tried)))
+
     for amp, values in result.amps.items():
         for name, value in values.items():
             yield f"amplifier {amp}/{name}", value
