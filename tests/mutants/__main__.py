@@ -6,6 +6,7 @@ because a night that fails without a mutant proves nothing. For a story in this 
 """
 
 import argparse
+import os
 import shutil
 import subprocess
 import sys
@@ -120,6 +121,7 @@ def replay_with(tree: Path, night: str, stall_s: float) -> Outcome:
             result = subprocess.run(
                 [sys.executable, "-c", REPLAY_PROGRAM, night, str(Path(folder) / "system"), str(stall_s), story],
                 cwd=tree,
+                env=os.environ | {"PYTHONPATH": str(tree)},  # The roles do not import from their current folder.
                 capture_output=True,
                 text=True,
                 timeout=NIGHT_TIMEOUT_S,
