@@ -14,6 +14,7 @@ from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.errors import NotFoundError
+from rapid.gather.sweep import SERIES_RESULTS
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import detector_prefix, exposure_prefix
 from rapid.stores.results.models import DetectorResult
@@ -136,6 +137,7 @@ class ProductChecker:
                 key not in referenced
                 and path.parts[-3] != "night"
                 and not path.name.startswith(("summary.", *LATE_PRODUCT_PREFIXES))
+                and path.name.partition(".")[0] not in SERIES_RESULTS  # Settling withdraws a fit, but keeps its files.
                 and not key.startswith(self._list_prefixes_of_failed_jobs())
             ):
                 yield f"{key} belongs to no result"
