@@ -11,6 +11,9 @@ from replay.checking.findings import Finding, FindingKind, Stage
 WORKER_STAGES = (Stage.ISR, Stage.MEASUREMENT, Stage.CALIBS)
 """The stages that form a circle, because ISR applies the calibs of earlier exposures."""
 
+ISR_STEPS = ("overscan", "gain", "read_noise", "variance_floor")
+"""The starts of the metrics that ISR knows before it makes the image, in their order. Each can change the later ones."""
+
 COPYING_STAGES = frozenset({Stage.SUMMARY, Stage.REQUESTS, Stage.PUBLISHING})
 """The stages that pass on the values of earlier ones."""
 
@@ -95,7 +98,8 @@ def _rank_difference(difference: Difference) -> tuple[float, ...]:
     example = difference.example
     first_exposure = _read_exposure(example) if example.stage in WORKER_STAGES else 0
     excess = statistics.median(finding.excess for finding in difference.findings)
-    return difference.is_copy, first_exposure, -excess, -len(difference.findings), len(example.message)
+    step = next((index for index, start in enumerate(ISR_STEPS) if example.topic.startswith(start)), len(ISR_STEPS))
+    return difference.is_copy, first_exposure, step, -excess, -len(difference.findings), len(example.message)
 
 
 def _name_kind(difference: Difference) -> tuple[object, ...]:

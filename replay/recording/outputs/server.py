@@ -16,8 +16,10 @@ from replay.stalls import POLL_S
 MAX_ROWS = 100_000
 """Number of rows that wait for each destination. The limit matters only if a sender never stops."""
 
-_LINE_FIELD = re.compile(r'((?:\\.|[^\\,=])+)=("(?:\\.|[^\\"])*"|[^,]*)')
+_LINE_FIELD = re.compile(r'((?:[^\\,=]++|\\.)+)=("(?:[^\\"]++|\\.)*"|[^,]*)')
 """A tag or a field in InfluxDB's line protocol."""
+
+_FIELD_DECODER = json.JSONDecoder(strict=False)
 
 NamedRow = tuple[str, str, Any]
 """The name of a table, the name of a row in it, and that row as JSON."""
@@ -97,5 +99,5 @@ def _split_lines(text: str) -> Iterator[NamedRow]:
 
         row: dict[str, Any] = dict(_LINE_FIELD.findall(tags), time=time_ns)
         for name, value in _LINE_FIELD.findall(fields):
-            row[name] = json.loads(value.removesuffix("i"), strict=False)
+            row[name] = _FIELD_DECODER.raw_decode(value)[0]  # This ignores the "i" after an integer.
         yield measurement, f"{row.get('detector', '')} {row.get('amp', '')}".strip(), row

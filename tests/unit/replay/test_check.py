@@ -391,12 +391,13 @@ def test_a_failure_begins_with_the_earliest_stage_and_shows_every_kind_on_one_sc
         change_metric(then, f"metric_{number}", (1.0, 1.0))
         change_metric(now, f"metric_{number}", (2.0, 2.0))
     for recording, value in ((then, 1.0), (now, 2.0)):
-        change_metric(recording, "variance_level", (100 + value, 100.0))
+        change_metric(recording, "variance_floor", (100 + value, 100.0))
+        change_metric(recording, "n_bad", (value, value))
         answer = {f"{FIRST_EXPOSURE} quicklook/metric_{number}_median": value for number in range(100)}
         recording.events[0] = recording.events[0].model_copy(update={"answer": answer | {"focus/n_points": 8 - value}})
 
     text = render_text(compare_recordings(then, now))
-    assert re.match(r"ISR .* variance_level: 102 instead of 101", text)
+    assert re.match(r"ISR .* variance_floor: 102 instead of 101", text)
     assert re.search(r"metric_0.* was: By −118 µm.* now: By \+118 µm.* n_points: 6 instead of 7", text, re.DOTALL)
     assert len(text.splitlines()) <= 35
 
