@@ -18,6 +18,12 @@ class RawGoneError(RapidError):
     retry = Retry.IGNORE
 
 
+class RawRemovedError(RapidError):
+    """A raw was measured and then removed, so further work on it fails instead of holding up its campaign."""
+
+    code = "raw_removed"
+
+
 class RawReader:
     """Reads raws for one worker. Its methods raise `RawUnavailableError` for a raw that is gone.
 
@@ -46,12 +52,12 @@ class RawReader:
         return raw
 
     def read_or_find(self, job: Job, camera: Camera) -> RawInput:
-        """Return the raw of a job. If it already has a result, search for a missing raw instead of waiting for it.
+        """Return the raw of a job. If a missing raw was measured before, search for it instead of waiting for it.
 
         Raises
         ------
-        RawGoneError
-            Raised if that search fails.
+        RawGoneError, RawRemovedError
+            Raised if that search fails, and the job has a result of its own or has none.
         """
         try:
             return self.read(job, camera)
@@ -59,16 +65,18 @@ class RawReader:
             if not self.is_gone(error) or job.priority is not Priority.BACKLOG:
                 raise
             locator = self.make_locator(camera)
-            measured = locator.describe(self.find_stored_results(job))
+            own_results = self.find_stored_results(job)
+            measured = locator.describe(own_results or self._find_results_of_other_runs(job))
             if not measured or measured[0].is_retaken:
                 raise
 
         try:
             return read_raw_of_result(locator, measured[0].result)
         except RawUnavailableError as error:
-            if error.is_missing:
-                raise RawGoneError("its raw is gone") from error
-            raise
+            if not error.is_missing:
+                raise
+            error_class = RawGoneError if own_results else RawRemovedError
+            raise error_class("its raw is gone") from error
 
     def is_gone(self, error: RawUnavailableError) -> bool:
         """Return whether a raw is missing although the watched folders are there. Otherwise its disk may come back."""
@@ -80,6 +88,10 @@ class RawReader:
         return self._results.results(
             key.exposure_id, camera=job.camera, run=key.run, pipeline=key.pipeline, detector=job.detector
         )
+
+    def _find_results_of_other_runs(self, job: Job) -> list[DetectorResult]:
+        results = self._results.results(job.batch.exposure_id, camera=job.camera, detector=job.detector)
+        return [one for one in results if one.run != job.batch.run and one.provenance.raw == job.raw_uri]
 
 
 def read_raw_of_result(locator: RawLocator, result: DetectorResult) -> RawInput:

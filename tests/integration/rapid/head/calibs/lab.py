@@ -214,7 +214,7 @@ class Lab:
             raw_uri=str(path),
             camera="LabCam",
             image_type=kind.value,
-            priority=Priority.CURRENT,
+            priority=Priority.BACKLOG if run == "campaign" else Priority.CURRENT,
             attempt=1,
             token=1,
             lease_ms=10_000,

@@ -7,7 +7,7 @@ from payloads.isr.linearity import correct, make_linearity_splines
 from payloads.verification.models import Verification
 from rapid.errors import PayloadError
 from rapid.stores.results.models import CalibState
-from rapid.worker.raw_reader import RawGoneError
+from rapid.worker.raw_reader import RawGoneError, RawRemovedError
 from tests.integration.rapid.head.calibs.lab import A00, Lab
 
 LEVELS = (500, 1500, 4000, 8000, 15_000, 25_000, 40_000, 55_000, 70_000, 90_000, 105_000)
@@ -217,3 +217,12 @@ def test_a_first_build_does_without_a_deleted_raw_but_a_second_keeps_the_master(
 
     with pytest.raises(RawGoneError):
         lab.build("bias", biases)
+
+
+def test_a_campaign_does_not_wait_for_a_raw_that_was_measured_and_then_deleted(lab):
+    exposure = lab.take("bias")
+    lab.process(exposure)
+    lab.taken[exposure][1].unlink()
+    with pytest.raises(RawRemovedError, match="its raw is gone") as caught:
+        lab.process(exposure, run="campaign")
+    assert caught.value.retry == "never"
