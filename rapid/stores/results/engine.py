@@ -40,8 +40,14 @@ BUSY_RETRY_S = 0.02
 MIGRATION_LOCK = 0x7261706964
 """PostgreSQL advisory lock ("rapid" in ASCII), so that roles that start together migrate one after the other."""
 
-MIGRATION_LOCK_TIMEOUT_MS = 500
-"""Maximum time for which a migration waits for a table. Meanwhile, PostgreSQL makes all its other users wait too."""
+MIGRATION_LOCK_MARGIN_MS = 500
+"""Time by which a migration waits longer for a table than the server's ``deadlock_timeout``, which is 1 s by default.
+
+Only after that timeout does PostgreSQL interrupt an autovacuum. Meanwhile, all other users of the table wait too.
+"""
+
+MAX_MIGRATION_LOCK_TIMEOUT_MS = 5500
+"""Limit of that wait, because a long ``deadlock_timeout`` must not stop the running roles during a backup."""
 
 MIGRATION_PAUSE_S = 4.0
 """Time for which no role tries to migrate after that timeout."""
@@ -192,7 +198,9 @@ def _try_postgresql_migration(connection: sa.Connection) -> bool:
     if not connection.scalar(sa.select(sa.func.pg_try_advisory_xact_lock(MIGRATION_LOCK))):
         return False
 
-    connection.exec_driver_sql(f"SET LOCAL lock_timeout = {MIGRATION_LOCK_TIMEOUT_MS}")
+    deadlock_timeout_ms = connection.scalar(sa.text("SELECT setting FROM pg_settings WHERE name = 'deadlock_timeout'"))
+    lock_timeout_ms = min(int(deadlock_timeout_ms) + MIGRATION_LOCK_MARGIN_MS, MAX_MIGRATION_LOCK_TIMEOUT_MS)
+    connection.exec_driver_sql(f"SET LOCAL lock_timeout = {lock_timeout_ms}")
     try:
         with connection.begin_nested():
             _apply_missing_migrations(connection)

@@ -96,6 +96,30 @@ def test_a_migration_gives_way_during_a_backup_and_succeeds_after_it(server, mon
         gather.execute("SELECT summary_version FROM exposure_features")
 
 
+@pytest.mark.parametrize("deadlock_timeout", ["1s", "2s"])
+def test_a_migration_interrupts_an_autovacuum(deadlock_timeout):
+    with serve_postgres() as url, psycopg.connect(url, autocommit=True) as admin:
+        open_results(url).close()
+        for setting in ("autovacuum = on", "autovacuum_naptime = 1", f"deadlock_timeout = '{deadlock_timeout}'"):
+            admin.execute(f"ALTER SYSTEM SET {setting}")
+        admin.execute("SELECT pg_reload_conf()")
+
+        with psycopg.connect(url) as earlier_release:  # The server counts the rows when this session ends.
+            earlier_release.execute("""
+                ALTER TABLE exposure_features RENAME TO former_features;
+                CREATE TABLE exposure_features WITH (autovacuum_vacuum_cost_delay = 100, autovacuum_vacuum_cost_limit = 1)
+                    AS SELECT former_features.* FROM generate_series(1, 500000) LEFT JOIN former_features ON false;
+                DROP TABLE former_features;
+                ALTER TABLE exposure_features DROP COLUMN summary_version;
+                DELETE FROM schema_addition WHERE name = 'versions of features';
+            """)
+        vacuums = "SELECT 1 FROM pg_stat_progress_vacuum WHERE relid = 'exposure_features'::regclass"
+        wait_until(lambda: admin.execute(vacuums).fetchall())
+
+        open_results(url).close()
+        admin.execute("SELECT summary_version FROM exposure_features LIMIT 1")
+
+
 def test_a_frozen_writer_loses_its_locks(server, monkeypatch):
     with contextlib.closing(open_results(server)) as silent, contextlib.closing(open_results(server)) as successor:
         silent.put_result(make_result(5))
