@@ -9,7 +9,14 @@ import structlog
 
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, RapidError
-from rapid.outside.butler.certified_calibs import KINDS, CertifiedCalib, list_certified, read_image, select_certified
+from rapid.outside.butler.certified_calibs import (
+    KINDS,
+    CertifiedCalib,
+    list_certified,
+    merge_validities,
+    read_image,
+    select_certified,
+)
 from rapid.outside.butler.lazy_import import close_butler
 from rapid.outside.butler.repository import open_reader
 from rapid.stores.calibs.store import CalibStore
@@ -112,7 +119,7 @@ class CalibFollower:
     def _follow_ends(self, certified: Sequence[CertifiedCalib], known: _RecordsByNote) -> list[CalibRecord]:
         """Extend or shorten the validities of imported calibs, and return the calibs that have changed."""
         changed = []
-        for calib in certified:
+        for calib in merge_validities(certified):
             for record in known.get(str(calib.ref.id), ()):
                 if _starts_within(record, calib) and record.valid_to != calib.valid_to:
                     changed.append(_follow_end(self._results, record, calib, author=AUTHOR))  # noqa: PERF401 - it writes

@@ -7,7 +7,7 @@ table of boxes, as its ``Defects.toTable`` makes it.
 
 import io
 from collections.abc import Collection, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime
 from typing import Any
 
@@ -58,6 +58,10 @@ class CertifiedCalib:
         """Its kind, detector and filter, of which an exposure gets one calib."""
         return self.kind, self.detector.id, self.physical_filter or ""
 
+    def is_valid_at(self, moment: datetime) -> bool:
+        """Return whether its validity includes a time [TAI]."""
+        return self.valid_from <= moment and (self.valid_to is None or moment < self.valid_to)
+
 
 def find_certified(
     butler: Any, collection: str, camera: Camera, *, kinds: Collection[str], at: datetime
@@ -66,13 +70,33 @@ def find_certified(
     return select_certified(list_certified(butler, collection, camera, kinds=kinds), at)
 
 
-def select_certified(calibs: Iterable[CertifiedCalib], at: datetime) -> list[CertifiedCalib]:
-    """Return the first calib of each series that is valid at a time [TAI], as the Butler does in a chained collection."""
+def select_certified(calibs: Collection[CertifiedCalib], at: datetime) -> list[CertifiedCalib]:
+    """Return the first calib of each series that is valid at a time [TAI], as the Butler does in a chained collection.
+
+    Each has the validity that `merge_validities` gives it.
+    """
     selected: dict[tuple[str, int, str], CertifiedCalib] = {}
     for calib in calibs:
-        if calib.valid_from <= at and (calib.valid_to is None or at < calib.valid_to):
+        if calib.is_valid_at(at):
             selected.setdefault(calib.series, calib)
-    return [selected[series] for series in sorted(selected)]
+
+    merged = {calib.ref.id: calib for calib in merge_validities(calibs) if calib.is_valid_at(at)}
+    return [merged[selected[series].ref.id] for series in sorted(selected)]
+
+
+def merge_validities(calibs: Iterable[CertifiedCalib]) -> list[CertifiedCalib]:
+    """Join the validities of a dataset that overlap or touch, as they may if several collections have certified it."""
+    spans_by_dataset: dict[Any, list[CertifiedCalib]] = {}
+    for calib in sorted(calibs, key=lambda calib: calib.valid_from):
+        spans = spans_by_dataset.setdefault(calib.ref.id, [calib])
+        end = spans[-1].valid_to
+        if end is None:
+            continue
+        if end < calib.valid_from:
+            spans.append(calib)
+        elif calib.is_valid_at(end):
+            spans[-1] = replace(spans[-1], valid_to=calib.valid_to)
+    return [span for spans in spans_by_dataset.values() for span in spans]
 
 
 def list_certified(butler: Any, collection: str, camera: Camera, *, kinds: Collection[str]) -> list[CertifiedCalib]:

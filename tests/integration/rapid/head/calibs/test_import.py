@@ -254,3 +254,30 @@ async def test_a_failed_import_is_counted_and_the_publish_role_goes_on(observato
         assert not role.done()
         stop.set()
         await role
+
+
+@pytest.mark.parametrize(
+    ("first", "second"),
+    [
+        (("2026-11-01", None), ("2026-11-01", "2026-11-15")),
+        (("2026-11-01", "2026-11-15"), ("2026-11-01", None)),
+        (("2026-11-10", "2026-11-25"), ("2026-11-01", None)),
+        (("2026-11-01", "2026-11-25"), ("2026-11-25", None)),
+    ],
+)
+def test_a_calib_that_is_certified_in_two_collections_serves_for_both_validities(observatory, follow, first, second):
+    ref = observatory.certify("bias", 1.0, since=first[0], until=first[1])
+    observatory.butler.registry.certify("old", [ref], make_span(*second))
+    assert [follow() for _ in range(3)] == [1, 0, 0]
+    assert observatory.levels("bias") is not None
+    assert observatory.levels("bias", NIGHT + timedelta(days=30)) is not None
+
+
+def test_a_second_certification_neither_fills_a_gap_nor_hides_a_calib_that_leads_the_chain(observatory, follow):
+    bias = observatory.certify("bias", 1.0, until="2026-11-15")
+    observatory.butler.registry.certify("old", [bias], make_span("2026-11-25", None))
+    flat = observatory.certify("flat", 0.5, until="2026-11-15", **{"LSST ISR UNITS": "electron"})
+    observatory.certify("flat", 0.9, since="2026-11-15", **{"LSST ISR UNITS": "electron"})
+    observatory.butler.registry.certify("old", [flat], make_span("2026-11-01", None))
+    assert (follow(), follow(), observatory.levels("bias")) == (1, 0, None)
+    np.testing.assert_allclose(observatory.levels("flat"), 0.9, rtol=1e-5)
