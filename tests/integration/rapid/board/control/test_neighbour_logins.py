@@ -73,12 +73,22 @@ def test_the_commands_of_ocps_and_rubintv_are_allowed(admin, neighbour):
     assert neighbour.xread({STATUS: "0"})
 
 
+def test_rubintv_3_may_follow_all_readbacks_by_a_pattern_and_poll_them(admin, neighbour):
+    with neighbour.pubsub() as listener:
+        listener.psubscribe("__keyspace@0__:*_READBACK")
+        assert listener.get_message(timeout=TIMEOUT_S)["type"] == "psubscribe"
+        admin.set(READBACK, "ALL")
+        assert listener.get_message(timeout=TIMEOUT_S)["data"] == b"set"
+    assert neighbour.mget(READBACK, CONTROL) == [b"ALL", None]
+
+
 @pytest.mark.parametrize(
     "command",
     [
         "FLUSHDB", "KEYS *", "CONFIG GET *", "CLIENT PAUSE 1", "SELECT 1", "FCALL f 0", f"RPOP {REQUESTS}",
         f"SET {REQUESTS} x", f"DEL {CONTROL}", f"LPUSH {CONTROL} x", f"SET {STATUS} x", "LPUSH LATISS-FROM-OCS_CWFS 1",
         "GET rapid:{LSSTCam}:camera", "SET rapid:{LSSTCam}:control x", "XREVRANGE rapid:{LSSTCam}:events + -",
+        f"MGET {READBACK} rapid:{{LSSTCam}}:control", "PSUBSCRIBE __keyspace@0__:*",
     ],
 )  # fmt: skip
 def test_other_commands_are_refused(neighbour, command):
