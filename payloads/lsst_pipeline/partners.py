@@ -14,6 +14,7 @@ from typing import Any
 from payloads.focus.pairs import FocusSide, focus_side
 from payloads.lsst_pipeline.pipeline import import_middleware
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
+from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
 OBSERVATION_DIMENSIONS = frozenset({"exposure", "visit", "group"})
@@ -184,34 +185,60 @@ def _with_group(scope: RunScope, butler: Any, graph: Any, target: PipelineTarget
 
     def combines_exposures(task: Any) -> bool:
         names = set(task.dimensions.names)
-        return not names & {"exposure", "visit"} and ("group" in names or side is not None)
+        if names.isdisjoint({"exposure", "visit"}):
+            return "group" in names or side is not None
+        # On a corner sensor, such a task joins the two halves instead.
+        return side is not None and target.other_half is None and _moves_inputs(task)
 
     if not (tasks := _select_with_downstream(graph, combines_exposures)):
         return scope
     group = {"instrument": target.instrument, "group": record.group}
     members = butler.query_dimension_records("exposure", data_id=group, explain=False)
-    exposures = tuple(sorted(member.id for member in members if member.id <= target.exposure))
+    earlier = sorted((member for member in members if member.id < target.exposure), key=lambda member: member.id)
     group_index = StoredMetadata(target.info).group_index or 1
-    is_first_of_pair = len(exposures) == 1 and side is FocusSide.INTRA
-    if is_first_of_pair or group_index < (StoredMetadata(target.info).group_size or 1):
+    group_size = StoredMetadata(target.info).group_size or 1
+    if side is not None and group_size == 1:
+        earlier = _find_other_side(earlier, side)
+    exposures = (*(member.id for member in earlier), target.exposure)
+
+    is_first_of_pair = not earlier and side is FocusSide.INTRA
+    if is_first_of_pair or group_index < group_size:
         return replace(scope, skipped_tasks=tasks)
     if len(exposures) < max(group_index, 2 if side is FocusSide.EXTRA else 1):
         return replace(scope, skipped_tasks=tasks, missing_partner=f"an earlier exposure of the group {record.group}")
     return replace(scope, values={**scope.values, "exposure": exposures}, combining_tasks=tasks)
 
 
+def _find_other_side(earlier: list[Any], side: FocusSide) -> list[Any]:
+    """Return the record of a defocused exposure's partner in a list, which is empty if the partner is not among these.
+
+    A script may take several pairs in one group, and exposures in focus between them.
+    """
+    defocused = [record for record in earlier if record.observation_type == ImageType.CWFS.value]
+    reasons = [(record.observation_reason or "").lower() for record in defocused]
+    if not defocused or side.value in reasons[-1]:
+        return []
+
+    # The intra-focal exposure usually comes first. It ends a pair only in a group that has the other order.
+    has_reverse_order = len(defocused) % 2 == 1 and FocusSide.INTRA.value not in reasons[0]
+    if side is FocusSide.INTRA and not has_reverse_order:
+        return []
+    return defocused[-1:]
+
+
+def _moves_inputs(task: Any) -> bool:
+    """Whether a task may combine raws whatever its dimensions, by moving inputs from one quantum to another."""
+    default_method = import_middleware().pipe.base.PipelineTaskConnections.adjust_all_quanta
+    return type(task.get_connections()).adjust_all_quanta is not default_method
+
+
 def _with_other_half(scope: RunScope, graph: Any, target: PipelineTarget) -> RunScope:
     """Add the intra-focal half of a corner to the extra-focal one, if tasks combine detectors."""
     if target.detector is None or target.other_half is None:
         return scope
-    default_method = import_middleware().pipe.base.PipelineTaskConnections.adjust_all_quanta
 
     def combines_detectors(task: Any) -> bool:
-        # A per-detector task can also combine detectors, by overriding adjust_all_quanta to move inputs between quanta.
-        return (
-            "detector" not in task.dimensions.names
-            or type(task.get_connections()).adjust_all_quanta is not default_method
-        )
+        return "detector" not in task.dimensions.names or _moves_inputs(task)
 
     if not (tasks := _select_with_downstream(graph, combines_detectors) - scope.skipped_tasks):
         return scope

@@ -40,9 +40,22 @@ class BothHalves(pipe_base.PipelineTaskConnections, dimensions=RAW_DIMENSIONS):
                 adjuster.remove_quantum(data_id)
 
 
+class BothSides(pipe_base.PipelineTaskConnections, dimensions=RAW_DIMENSIONS):
+    """Joins consecutive visits and drops all other quanta, as ``LatissMonolithTask`` of ts_wep does."""
+
+    def adjust_all_quanta(self, adjuster) -> None:
+        by_visit = {data_id["visit"]: data_id for data_id in adjuster.iter_data_ids()}
+        extra_focal = {visit for visit in by_visit if visit % 2 == 0 and visit - 1 in by_visit}
+        for visit in extra_focal:
+            adjuster.add_input(by_visit[visit], "parts", adjuster.get_inputs(by_visit[visit - 1])["parts"][0])
+        for visit in by_visit.keys() - extra_focal:
+            adjuster.remove_quantum(by_visit[visit])
+
+
 Single = make_task("raw", "single", RAW_DIMENSIONS)
 Snaps = make_task("single", "snaps", ("instrument", "visit", "detector"))
 Pair = make_task("single", "pair", ("instrument", "group", "detector"))
 Corner = make_task("single", "corner", RAW_DIMENSIONS, BothHalves)
+Joined = make_task("single", "joined", ("instrument", "visit", "detector"), BothSides)
 Master = make_task("single", "master", ("instrument", "detector"))
 Field = make_task("single", "field", ("instrument", "group"))

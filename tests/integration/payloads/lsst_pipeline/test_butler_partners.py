@@ -168,3 +168,22 @@ def test_the_last_snap_runs_the_visit_of_all_and_the_others_their_own(site):
     assert site.run("snaps", make_corner_frame(2), max_snaps=1)["snaps_counts"] == 100
     assert site.run("snaps", make_corner_frame(5))["snaps_counts"] == 100_000
     assert site.run("snaps", make_corner_frame(5), max_snaps=3)["snaps_counts"] == 111_000
+
+
+@pytest.mark.parametrize("label", ["joined", "pair"])
+def test_a_task_gets_the_two_raws_of_each_pair_although_the_group_has_more_exposures(site, label):
+    site.ingest(make_corner_frame(2, group_id="alignment", image_type=ImageType.ACQ), 5)
+    frames = [
+        make_corner_frame(seq_num, image_type=ImageType.CWFS, reason=reason, group_id="alignment")
+        for seq_num, reason in enumerate(2 * ["INTRA_AOS", "EXTRA_AOS"], start=3)
+    ]
+    for power, frame in enumerate(frames):
+        site.ingest(frame, 10**power)
+    results = [site.run(label, frame) for frame in frames]
+    assert [metrics.get(f"{label}_counts") for metrics in results] == [None, 11, None, 1100]
+    assert [metrics["lsst_note"] for metrics in results] == 4 * [None]
+
+
+def test_a_task_that_joins_visits_names_its_missing_partner(site):
+    site.ingest(donuts(2, "extra"), 10)
+    assert "lacks an earlier exposure of the group" in site.run("joined", donuts(2, "extra"))["lsst_note"]
