@@ -51,13 +51,14 @@ def _judge_calibration(summary: SummaryLike) -> Verdict:
 
 
 NO_JUDGE = Judge()
-"""For wavefront sensors and guiders, which are only a part of an exposure."""
+"""For wavefront sensors and guiders, which are only a part of an exposure, and for supplements."""
 
 JUDGES = {
     PipelineKind.STARS: Judge(extract=extract_features),
     PipelineKind.SPECTRUM: Judge(extract=extract_spectrum_features),
     PipelineKind.CALIBRATION: Judge(grade=_judge_calibration),
     PipelineKind.GUIDER: NO_JUDGE,
+    PipelineKind.SUPPLEMENT: NO_JUDGE,
 }
 
 
@@ -83,10 +84,14 @@ def choose_judge(summary: SummaryLike, camera: Camera) -> Judge:
     if summary.detectors and camera.science_ids.isdisjoint(summary.detectors):
         return NO_JUDGE
 
+    kind = getattr(summary, "pipeline_kind", PipelineKind.STARS)
+    if kind is PipelineKind.SUPPLEMENT:
+        return NO_JUDGE
+
     # A stored verification counts even if its pipeline has been redefined since.
     if _is_verified(summary) or not may_be_on_sky(summary.image_type, summary.info):
         return JUDGES[PipelineKind.CALIBRATION]
-    return JUDGES[getattr(summary, "pipeline_kind", PipelineKind.STARS)]
+    return JUDGES[kind]
 
 
 def is_judged_by_features(summary: SummaryLike, camera: Camera) -> bool:

@@ -31,6 +31,9 @@ class PipelineKind(StrEnum):
     GUIDER = "guider"
     """Guider files, instead of raws."""
 
+    SUPPLEMENT = "supplement"
+    """Further measurements of exposures that get their verdict from another pipeline."""
+
 
 KIND_BY_PAYLOAD = {
     "quality": PipelineKind.STARS,

@@ -375,6 +375,9 @@ class PipelineRegistry(FrozenModel):
             return PipelineKind.GUIDER
 
         payloads = {step.payload for step in pipeline.steps}
+        if payloads == {"butler_pipeline"} and pipeline.name in self.beside:
+            return PipelineKind.SUPPLEMENT
+
         kinds = (kind for payload, kind in KIND_BY_PAYLOAD.items() if payload in payloads)
         return next(kinds, PipelineKind.STARS)
 
