@@ -66,7 +66,7 @@ class CleanupReport:
         rows = []
         for category, total in self.expired.items():
             days = self._policy.days.get(category)
-            if category is FileCategory.BUTLER_OUTPUTS and days is None:
+            if category in {FileCategory.BUTLER_OUTPUTS, FileCategory.SHADOW_OUTPUTS} and days is None:
                 continue  # most sites have no Butler
             period = (
                 pluralize(days, "day") if days is not None else "forever" if category.needs_retention_period else "-"

@@ -5,6 +5,9 @@ from enum import StrEnum
 READ_ONLY_BUTLER_VARIABLE = "RAPID_READ_ONLY_BUTLER"
 """Environment variable that tells payloads to write nothing to a Butler repository. It is derived from the settings."""
 
+SHADOW_EXTENSION = "shadow"
+"""File extension of the products that hold what a pipeline would otherwise have written to that repository."""
+
 
 class Duty(StrEnum):
     """A way in which the system acts on others."""

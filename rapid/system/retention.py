@@ -18,6 +18,9 @@ from rapid.stores.retention.forecast import DiskForecast, forecast_disks
 from rapid.stores.retention.models import MIN_AGE, FileCategory, RetentionPolicy, Survey
 from rapid.system.settings import RoleSettings
 
+SHADOW_OUTPUTS_DAYS = 1
+"""Default retention period in shadow mode. The files are large, and the comparison does not need them."""
+
 
 def read_policy(settings: RoleSettings) -> RetentionPolicy:
     """Return the retention policy, with the periods that the settings give."""
@@ -26,7 +29,10 @@ def read_policy(settings: RoleSettings) -> RetentionPolicy:
         FileCategory.STAR_LISTS: settings.keep_star_lists_days,
         FileCategory.SUPERSEDED_CALIBS: settings.keep_superseded_calibs_days,
         FileCategory.BUTLER_OUTPUTS: settings.keep_butler_outputs_days,
+        FileCategory.SHADOW_OUTPUTS: settings.keep_shadow_outputs_days,
     }
+    if settings.shadow and settings.keep_shadow_outputs_days is None:
+        days[FileCategory.SHADOW_OUTPUTS] = SHADOW_OUTPUTS_DAYS
     return RetentionPolicy({category: period for category, period in days.items() if period is not None})
 
 
@@ -52,7 +58,7 @@ def list_own_runs(settings: RoleSettings, camera: str) -> dict[str, list[str]]:
     chains = [(settings.publish_aos, settings.publish_aos_chain or f"{camera}/runs/quickLook")]
     steps = [step for pipeline in default_pipeline_registry().pipelines for step in pipeline.steps]
     for config in (step.config for step in steps if step.payload == "butler_pipeline"):
-        if not settings.has_duty(Duty.ACTIVE_OPTICS):  # without it, pipelines keep no outputs
+        if not settings.has_duty(Duty.ACTIVE_OPTICS):  # without it, their outputs are products
             break
         if run := config.get("output_run"):
             runs[str(config["repository"])].append(re.escape(str(run)))

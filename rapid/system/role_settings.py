@@ -81,6 +81,13 @@ class RoleSettings(Settings, DisplayOptions):
         le=36_500,
         description="Days after which our Butler datasets of the `expiring_dataset_types` are deleted; never if unset.",
     )
+    keep_shadow_outputs_days: int | None = Field(
+        default=None,
+        ge=0,
+        le=36_500,
+        description="Days after which the datasets that pipelines store as products in shadow mode are deleted. If "
+        "unset, it is 1 in shadow mode, and otherwise they stay.",
+    )
     expiring_dataset_types: str = Field(
         default="post_isr_image",
         pattern=r"^[\w*, ]*$",

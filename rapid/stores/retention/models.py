@@ -43,6 +43,9 @@ class FileCategory(StrEnum):
     BUTLER_OUTPUTS = "butler_outputs"
     """Our datasets of selected types in Butler repositories."""
 
+    SHADOW_OUTPUTS = "shadow_outputs"
+    """The datasets that pipelines have stored as products, because they could not write to the repository."""
+
     @property
     def needs_retention_period(self) -> bool:
         """Whether its files are deleted only if a retention period is set."""

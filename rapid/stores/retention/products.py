@@ -3,6 +3,7 @@
 import re
 from datetime import datetime
 
+from rapid.definitions.duties import SHADOW_EXTENSION
 from rapid.stores.retention.models import FileCategory, RetentionPolicy
 
 PICTURE_SUFFIXES = (".jpg", ".jpeg", ".png", ".webp", ".pgm", ".mp4", ".binned.fits", ".difference.fits")
@@ -22,6 +23,8 @@ def classify_product(key: str) -> FileCategory | None:
     """
     if key.endswith(PICTURE_SUFFIXES) or _TILE_ARCHIVE.search(key):
         return FileCategory.PICTURES
+    if key.endswith(f".{SHADOW_EXTENSION}"):
+        return FileCategory.SHADOW_OUTPUTS
     return FileCategory.STAR_LISTS if key.endswith(STAR_LIST_SUFFIXES) else None
 
 
@@ -48,5 +51,5 @@ def count_days(day_obs: int, today: int) -> int:
 def list_expired_categories(policy: RetentionPolicy, day_obs: int, today: int) -> frozenset[FileCategory]:
     """Return the categories of products whose retention period has ended for a night."""
     age_days = count_days(day_obs, today)
-    categories = {FileCategory.PICTURES, FileCategory.STAR_LISTS} & policy.days.keys()
+    categories = {FileCategory.PICTURES, FileCategory.STAR_LISTS, FileCategory.SHADOW_OUTPUTS} & policy.days.keys()
     return frozenset(category for category in categories if age_days > policy.days[category])
