@@ -65,6 +65,20 @@ class ButlerPipelineConfig(PayloadConfig):
         return self
 
 
+def make_detector_pipeline(config: ButlerPipelineConfig) -> RepositoryPipeline:
+    """Return the pipeline that workers run, which is opened at its first use."""
+    return RepositoryPipeline(
+        config.repository,
+        config.pipeline,
+        collections=config.collections,
+        overrides=config.overrides,
+        output_run=config.output_run,
+        output_chain=config.output_chain,
+        keep=config.keep,
+        n_cores=config.n_cores,
+    )
+
+
 class ButlerPipeline:
     """Runs a pipeline on one detector of an exposure whose raw is in the Butler repository.
 
@@ -80,16 +94,7 @@ class ButlerPipeline:
 
     def __init__(self, config: ButlerPipelineConfig) -> None:
         self.config = config
-        self._pipeline = RepositoryPipeline(
-            config.repository,
-            config.pipeline,
-            collections=config.collections,
-            overrides=config.overrides,
-            output_run=config.output_run,
-            output_chain=config.output_chain,
-            keep=config.keep,
-            n_cores=config.n_cores,
-        )
+        self._pipeline = make_detector_pipeline(config)
 
     def warm_up(self) -> None:
         """Import the tasks and open the repository before the first image arrives."""

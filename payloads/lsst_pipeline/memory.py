@@ -32,6 +32,8 @@ class MemoryButler(LimitedButler):  # type: ignore[misc] # the Butler has no typ
 
     def __init__(self, repository: Any, cached_types: frozenset[str]) -> None:
         self._repository = repository
+        self.inputs = repository
+        """What the inputs are read from: the repository, or the `ShadowInputs` of one run of the pipeline."""
         self.storageClasses = repository.storageClasses
         self._datastore = repository._datastore
         self._metrics = ButlerMetrics()
@@ -58,7 +60,7 @@ class MemoryButler(LimitedButler):  # type: ignore[misc] # the Butler has no typ
         elif name in self._cache:
             stored_ref, dataset = self._read_cached(ref.makeCompositeRef() if component else ref)
         else:
-            return self._repository.get(ref, parameters=parameters, storageClass=storageClass)
+            return self.inputs.get(ref, parameters=parameters, storageClass=storageClass)
         handle = InMemoryDatasetHandle(dataset, storageClass=stored_ref.datasetType.storageClass)
         selected = handle.get(component=component, parameters=parameters, storageClass=storage_class)
         if name not in READ_ONLY_DATASET_TYPES:
@@ -71,7 +73,7 @@ class MemoryButler(LimitedButler):  # type: ignore[misc] # the Butler has no typ
         if ref.id not in cache:
             if len(cache) >= (1 if "detector" in ref.dataId.dimensions else MAX_CACHED_DATASETS):
                 cache.popitem(last=False)  # before reading, so that two are never in memory
-            cache[ref.id] = ref, self._repository.get(ref)
+            cache[ref.id] = ref, self.inputs.get(ref)
         cache.move_to_end(ref.id)
         return cache[ref.id]
 
@@ -89,7 +91,7 @@ class MemoryButler(LimitedButler):  # type: ignore[misc] # the Butler has no typ
         outputs = self.written.keys() | self.external_outputs.keys()
         exists = {ref: ref.id in outputs or ref.id in self._cache.get(ref.datasetType.name, ()) for ref in refs}
         not_in_memory = [ref for ref, is_in_memory in exists.items() if not is_in_memory]
-        return exists | (self._repository.stored_many(not_in_memory) if not_in_memory else {})
+        return exists | (self.inputs.stored_many(not_in_memory) if not_in_memory else {})
 
     def isWriteable(self) -> bool:  # noqa: N802 - named by the Butler's interface
         """Return True, because tasks may write."""

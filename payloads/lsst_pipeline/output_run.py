@@ -48,6 +48,12 @@ def make_run_name(chain: str, configuration: object) -> str:
     return f"{chain}/{hashlib.sha256(text.encode()).hexdigest()[:12]}"
 
 
+def make_derived_ref(dataset_type: Any, data_id: Any, run: str) -> Any:
+    """Return a reference whose id follows from its type, its data id and its run."""
+    butler = _daf_butler()
+    return butler.DatasetRef(dataset_type, data_id, run=run, id_generation_mode=butler.DatasetIdGenEnum.DATAID_TYPE_RUN)
+
+
 def serialise_configuration(graph: Any) -> dict[str, tuple[str, str]]:
     """Return the class and the whole configuration of each task of a pipeline graph."""
     # Skip the import statements, because they depend on what this process happens to have imported before.
@@ -111,9 +117,7 @@ class OutputRun:
 
     def make_ref(self, dataset_type: Any, data_id: Any) -> Any:
         """Return the reference of an output; every process gives it the same id."""
-        butler = _daf_butler()
-        mode = butler.DatasetIdGenEnum.DATAID_TYPE_RUN
-        return butler.DatasetRef(dataset_type, data_id, run=self.name, id_generation_mode=mode)
+        return make_derived_ref(dataset_type, data_id, self.name)
 
     def write(self, datasets: Sequence[Dataset], *, keep_existing: bool = False) -> None:
         """Put all datasets into the repository, or none. They replace earlier ones unless ``keep_existing`` is set."""

@@ -45,6 +45,11 @@ class PipelineTarget:
     max_snaps: int = 2
     has_other_jobs: bool = False
 
+    @property
+    def side(self) -> FocusSide | None:
+        """The exposure's side of focus; None unless it is defocused."""
+        return focus_side(self.info, camera=self.instrument)
+
     def __str__(self) -> str:
         detector = "" if self.detector is None else f", detector {self.detector.id}"
         return f"{self.instrument} exposure {self.exposure}{detector}"
@@ -122,7 +127,7 @@ def find_incomplete_combination(graph: Any, target: PipelineTarget, *, shares_ou
     shares_outputs
         Whether the jobs of several detectors write to the same run.
     """
-    is_donut = focus_side(target.info, camera=target.instrument) is not None
+    is_donut = target.side is not None
 
     def dimensions(edges: Mapping[str, Any]) -> list[set[str]]:
         return [set(graph.dataset_types[edge.parent_dataset_type_name].dimensions.names) for edge in edges.values()]
@@ -181,7 +186,7 @@ def find_scope(butler: Any, graph: Any, target: PipelineTarget) -> RunScope | No
 
 def _with_group(scope: RunScope, butler: Any, graph: Any, target: PipelineTarget, record: Any) -> RunScope:
     """Add the earlier exposures of the group, if tasks combine them and the target is the last."""
-    side = focus_side(target.info, camera=target.instrument)
+    side = target.side
 
     def combines_exposures(task: Any) -> bool:
         names = set(task.dimensions.names)

@@ -5,6 +5,8 @@ memory. Tasks write to memory; the outputs go to the repository in one transacti
 that a killed process leaves nothing half-written. As in ``pipetask``, a failed task stops only the tasks that need its
 outputs.
 
+In shadow mode the repository is only read, and the outputs become products; see `payloads.lsst_pipeline.shadow_outputs`.
+
 A *quantum* is one run of one task on one data id. *Partners* are the raws that tasks combine with the one being
 processed; see `payloads.lsst_pipeline.partners`.
 """
@@ -13,14 +15,18 @@ import os
 import threading
 import time
 import uuid
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
+from payloads.focus.pairs import FocusSide
 from payloads.lsst_pipeline.output_run import (
     Dataset,
     OutputRun,
     check_set_point,
+    make_derived_ref,
     make_run_name,
     serialise_configuration,
     with_stored_inputs,
@@ -34,7 +40,10 @@ from payloads.lsst_pipeline.pipeline import (
     load_pipeline,
 )
 from payloads.lsst_pipeline.results import ResultContainer, add_result
+from payloads.lsst_pipeline.shadow_inputs import JobProducts, open_shadow_inputs
+from payloads.lsst_pipeline.shadow_outputs import SHADOW_RUN, encode_outputs, read_formatters
 from payloads.lsst_pipeline.task_logs import capture_info_logs
+from payloads.plugin import ProductFile
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.errors import PayloadError, PayloadRetryError
 
@@ -63,6 +72,8 @@ class Outputs:
         The errors of tasks that failed entirely. The tasks that depend on them did not run.
     warning
         A problem of the output run that does not stop the work.
+    shadow_files
+        In shadow mode, the datasets that the repository would have got, by the name of their product.
     """
 
     scope: RunScope
@@ -73,6 +84,7 @@ class Outputs:
     errors: list[PayloadError] = field(default_factory=list)
     warning: str | None = None
     n_quanta: int = 0
+    shadow_files: dict[str, ProductFile] = field(default_factory=dict)
 
     @property
     def note(self) -> str | None:
@@ -88,6 +100,7 @@ class Outputs:
 
         If a type has several datasets, their names get the detector or band as a suffix.
         """
+        results.files |= self.shadow_files
         for name in self.final_types if names is None else names:
             datasets = self.datasets.get(name, {})
             for data_id, dataset in datasets.items():
@@ -115,6 +128,8 @@ class RepositoryPipeline:
         Dataset types to write there; None for all.
     n_cores
         Number of cores that a task may use.
+    upstream
+        The detectors' pipeline, if this one reads its outputs. In shadow mode it provides their types and schemas.
     """
 
     def __init__(
@@ -128,14 +143,20 @@ class RepositoryPipeline:
         output_chain: str = "",
         keep: Sequence[str] | None = None,
         n_cores: int = 1,
+        upstream: "RepositoryPipeline | None" = None,
     ) -> None:
         self._repository = repository
         self._uri = pipeline
-        self._collections = list(collections)
         self._overrides = overrides
-        is_read_only = bool(os.environ.get(READ_ONLY_BUTLER_VARIABLE))
-        self._run_name, self._chain = ("", "") if is_read_only else (output_run, output_chain)
-        self._reads_withheld_outputs = is_read_only and (output_run or output_chain) in collections[:1]
+        self._collections = list(collections)
+        self._run_name = output_run
+        self._chain = output_chain
+        self._is_shadow = bool(os.environ.get(READ_ONLY_BUTLER_VARIABLE) and (output_run or output_chain))
+        if self._is_shadow:  # The output collections belong to the other system.
+            self._collections = [name for name in collections if name not in {output_run, output_chain}]
+        self._upstream = upstream if self._is_shadow else None
+        self._formatters: dict[str, Any] = {}
+        self._schemas: dict[str, Any] = {}
         self._run: OutputRun | None = None
         self._warning: str | None = None
         self._kept_types = keep
@@ -152,6 +173,18 @@ class RepositoryPipeline:
         """Tasks and checksum of the pipeline, for the provenance."""
         return "" if self._loaded is None else self._loaded.provenance_text
 
+    @property
+    def output_types(self) -> dict[str, Any]:
+        """The dataset types that the tasks of the open pipeline make, by name."""
+        nodes = self._graph.dataset_types
+        return {name: node.dataset_type for name, node in nodes.items() if self._graph.producer_of(name) is not None}
+
+    def get_schema(self, dataset_type: Any) -> Any:
+        """Return a dataset that later tasks need at their start: from the tasks of this pipeline, or else the repository."""
+        return (
+            self._schemas[dataset_type.name] if dataset_type.name in self._schemas else self._butler.get(dataset_type)
+        )
+
     def open(self) -> None:
         """Open the repository and make the tasks, if that is not done yet.
 
@@ -162,9 +195,9 @@ class RepositoryPipeline:
         """
         if self._graph is not None:
             return
-        if self._reads_withheld_outputs:  # it would find those of the other system
-            raise PayloadError("skipped in shadow mode, in which the outputs of the detectors are not written")
-        lsst = import_middleware()
+        if self._upstream:
+            self._upstream.open()
+        import_middleware()
         from payloads.lsst_pipeline.memory import MemoryButler
 
         writes_outputs = bool(self._run_name or self._chain)
@@ -173,34 +206,74 @@ class RepositoryPipeline:
         if unknown := sorted(set(self._kept_types or ()) - set(graph.dataset_types)):
             raise PayloadError(f"keep: the pipeline has no dataset type {unknown[0]}", pipeline=self._uri)
         try:
-            run_name = self._run_name or None
-            if run_name is None and self._chain:
-                run_name = make_run_name(self._chain, [serialise_configuration(graph), self._collections])
-            butler = lsst.daf.butler.Butler.from_config(self._repository, run=run_name, inferDefaults=False)
-            self._run = OutputRun(butler) if run_name else None
-            if self._run and self._chain:
-                self._run.prepend_to_chain(self._chain)  # first, because the chain may be one of the input collections
-            if self._run and self._run.has_logs_disabled(graph):
-                self._loaded = load_pipeline(self._uri, self._overrides)
-                graph = self._loaded.graph.copy()
-            butler = butler.clone(collections=self._collections, inferDefaults=False)
-            graph.resolve(butler.registry)
-            self._tasks = dict(zip(graph.tasks, graph.instantiate_tasks(butler.get), strict=True))
-            if self._run:
-                check_set_point(graph, butler)
-                self._run.prepare(graph)
-                if changed := self._run.record_packages():
-                    advice = "set output_chain instead of output_run, or name a new run"
-                    self._warning = f"{run_name} was started with another version of {', '.join(changed[:3])}: {advice}"
+            graph = self._open_for_shadow(graph) if self._is_shadow else self._open_with_run(graph)
         except Exception as error:
             message = f"the pipeline {self._uri} does not fit {self._repository}: {format_error_chain(error)}"
             raise PayloadRetryError(message, pipeline=self._uri) from error
         # Cache the calibs and catalogues, which serve many exposures. The middleware calls them prerequisites.
-        cached = frozenset(run_name for run_name, node in graph.dataset_types.items() if node.is_prerequisite)
-        self._butler, self._memory_butler, self._graph = butler, MemoryButler(butler, cached), graph
+        cached = frozenset(name for name, node in graph.dataset_types.items() if node.is_prerequisite)
+        self._memory_butler = MemoryButler(self._butler, cached)
+        self._graph = graph
 
-    def run(self, target: PipelineTarget, *, wait_s: float = 0.0) -> Outputs:
+    def _open_with_run(self, graph: Any) -> Any:
+        """Open the repository, make the tasks and prepare the output run if there is one; return the resolved graph."""
+        run_name = self._run_name or None
+        if run_name is None and self._chain:
+            run_name = make_run_name(self._chain, [serialise_configuration(graph), self._collections])
+        butler = import_middleware().daf.butler.Butler.from_config(self._repository, run=run_name, inferDefaults=False)
+        self._run = OutputRun(butler) if run_name else None
+        if self._run and self._chain:
+            self._run.prepend_to_chain(self._chain)  # first, because the chain may be one of the input collections
+        if self._run and self._run.has_logs_disabled(graph):
+            self._loaded = load_pipeline(self._uri, self._overrides)
+            graph = self._loaded.graph.copy()
+
+        self._butler = butler.clone(collections=self._collections, inferDefaults=False)
+        self._make_tasks(graph)
+        if self._run:
+            check_set_point(graph, self._butler)
+            self._run.prepare(graph)
+            if changed := self._run.record_packages():
+                advice = "set output_chain instead of output_run, or name a new run"
+                self._warning = f"{run_name} was started with another version of {', '.join(changed[:3])}: {advice}"
+        return graph
+
+    def _open_for_shadow(self, graph: Any) -> Any:
+        """Open the repository for reading and make the tasks; return the resolved graph."""
+        self._butler = import_middleware().daf.butler.Butler.from_config(
+            self._repository, collections=self._collections, writeable=False, inferDefaults=False
+        )
+        self._formatters = read_formatters(self._repository)
+        self._make_tasks(graph)
+        try:
+            check_set_point(graph, self._butler)
+        except ValueError as error:
+            self._warning = f"after the takeover this pipeline is refused, because {error}"
+        return graph
+
+    def _make_tasks(self, graph: Any) -> None:
+        self._resolve(graph)
+        get_schema = self._upstream.get_schema if self._upstream else self._butler.get
+        schemas: list[tuple[Any, Any]] = []
+        self._tasks = dict(zip(graph.tasks, graph.instantiate_tasks(get_schema, schemas), strict=True))
+        self._schemas = {dataset_type.name: schema for schema, dataset_type in schemas}
+
+    def _resolve(self, graph: Any) -> None:
+        if self._upstream is None:
+            graph.resolve(self._butler.registry)
+            return
+        # The repository may never have seen the types of the detectors' outputs.
+        registered = self._butler.registry.queryDatasetTypes(list(graph.dataset_types), missing=[])
+        dataset_types = {dataset_type.name: dataset_type for dataset_type in registered} | self._upstream.output_types
+        graph.resolve(dimensions=self._butler.dimensions, dataset_types=dataset_types)
+
+    def run(self, target: PipelineTarget, *, wait_s: float = 0.0, products: JobProducts | None = None) -> Outputs:
         """Run the pipeline on a detector's exposure or a whole exposure, and on the partners that its tasks need.
+
+        Parameters
+        ----------
+        products
+            The products of the jobs that have run ``upstream``. In shadow mode they hold its outputs.
 
         Raises
         ------
@@ -210,10 +283,14 @@ class RepositoryPipeline:
             Raised if a task would get only a part of the data that it combines. The errors of tasks are returned.
         """
         self.open()
-        shares_outputs = target.has_other_jobs and self._run is not None
+        shares_outputs = target.has_other_jobs and bool(self._run_name or self._chain)
         if reason := find_incomplete_combination(self._graph, target, shares_outputs=shares_outputs):
             raise PayloadError(reason, pipeline=self._uri)
-        scope, quanta = self._wait_for_quanta(target, wait_s)
+        with ExitStack() as resources:
+            build_quanta = partial(self._build_quanta, products=products, resources=resources)
+            return self._run_quanta(target, *self._wait_for_quanta(target, wait_s, build_quanta))
+
+    def _run_quanta(self, target: PipelineTarget, scope: RunScope, quanta: list[tuple[Any, Any]]) -> Outputs:
         outputs = Outputs(final_types=tuple(list_final_types(self._graph)), scope=scope, warning=self._warning)
         is_shared = target.detector is not None and scope.has_partners
         unavailable_dataset_ids: set[Any] = set()
@@ -230,6 +307,8 @@ class RepositoryPipeline:
                         self._drop_outputs(node, quantum, keep_log=not is_shared)
             if self._run:
                 self._write(self._run, is_shared=is_shared)
+            elif self._is_shadow:
+                outputs.shadow_files = self._encode_outputs()
             written = list(self._memory_butler.written.values())
         finally:
             self._memory_butler.forget_outputs()
@@ -239,7 +318,9 @@ class RepositoryPipeline:
                 outputs.datasets.setdefault(ref.datasetType.name, {})[ref.dataId] = dataset.value
         return outputs
 
-    def _wait_for_quanta(self, target: PipelineTarget, wait_s: float) -> tuple[RunScope, list[tuple[Any, Any]]]:
+    def _wait_for_quanta(
+        self, target: PipelineTarget, wait_s: float, build_quanta: Callable[[RunScope], list[tuple[Any, Any]]]
+    ) -> tuple[RunScope, list[tuple[Any, Any]]]:
         """Wait until the target and its partners are ingested. After ``wait_s``, continue without missing partners."""
         deadline = time.monotonic() + wait_s
         while True:
@@ -250,7 +331,8 @@ class RepositoryPipeline:
                     if scope.skipped_tasks >= set(self._graph.tasks):
                         return scope, []
                     # The first exposure of a pair may leave nothing to gather.
-                    if (quanta := self._build_quanta(scope)) or (scope.skipped_tasks and target.detector is None):
+                    may_be_first = scope.skipped_tasks or target.side is FocusSide.INTRA
+                    if (quanta := build_quanta(scope)) or (may_be_first and target.detector is None):
                         return scope, quanta
             except Exception as error:
                 message = f"nothing can be prepared for {target}: {format_error_chain(error)}"
@@ -260,19 +342,31 @@ class RepositoryPipeline:
                 raise PayloadRetryError(f"{self._repository} has nothing to process for {target}: {advice}")
             threading.Event().wait(INGEST_POLL_INTERVAL_S)
 
-    def _build_quanta(self, scope: RunScope) -> list[tuple[Any, Any]]:
+    def _build_quanta(
+        self, scope: RunScope, *, products: JobProducts | None, resources: ExitStack
+    ) -> list[tuple[Any, Any]]:
         """Return task and quantum of the target's own work, and of the partners' work that it needs, in order."""
         from lsst.pipe.base.all_dimensions_quantum_graph_builder import AllDimensionsQuantumGraphBuilder
 
         if scope.skipped_tasks not in self._subgraphs:
             subgraph = self._graph.copy()
             subgraph.remove_tasks(scope.skipped_tasks)
-            subgraph.resolve(self._butler.registry)
+            self._resolve(subgraph)
             self._subgraphs[scope.skipped_tasks] = subgraph
+        graph = self._subgraphs[scope.skipped_tasks]
+
+        butler, collections = self._butler, self._collections
+        if self._upstream and products:
+            own_types = self._upstream.output_types
+            inputs = resources.enter_context(
+                open_shadow_inputs(butler, graph, scope, products, own_types=own_types, formatters=self._formatters)
+            )
+            self._memory_butler.inputs = inputs
+            butler, collections = inputs.butler, inputs.collections
+
         builder = AllDimensionsQuantumGraphBuilder(
-            self._subgraphs[scope.skipped_tasks], self._butler, where=scope.where, output_run=_IN_MEMORY_RUN,
-            input_collections=self._collections,
-        )  # fmt: skip
+            graph, butler, where=scope.where, output_run=_IN_MEMORY_RUN, input_collections=collections
+        )
         quantum_graph = builder.finish(attach_datastore_records=False).assemble()
         quantum_graph.build_execution_quanta()
         dependency_graph = quantum_graph.quantum_only_xgraph
@@ -296,7 +390,7 @@ class RepositoryPipeline:
             return False
         outputs = (ref for refs in quantum.outputs.values() for ref in refs)
         stored_refs = {
-            ref.id: self._stored_ref(self._run, ref)
+            ref.id: self._stored_ref(self._run.name, ref)
             for ref in outputs
             if self._graph.consumers_of(ref.datasetType.name)
         }
@@ -340,9 +434,27 @@ class RepositoryPipeline:
         """Return the task of a node, which is made only once."""
         return self._tasks[task_node.label]
 
-    def _stored_ref(self, run: OutputRun, ref: Any) -> Any:
+    def _stored_ref(self, run: str, ref: Any) -> Any:
         """Return the reference that an output in memory has in the output run."""
-        return run.make_ref(self._graph.dataset_types[ref.datasetType.name].dataset_type, ref.dataId)
+        return make_derived_ref(self._graph.dataset_types[ref.datasetType.name].dataset_type, ref.dataId, run)
+
+    def _list_kept(self, run: str) -> list[Dataset]:
+        """Return the outputs that are to be stored, with their references in a run."""
+        written = self._memory_butler.written
+        stored = {key: self._stored_ref(run, dataset.ref) for key, dataset in written.items()}
+        stored |= self._memory_butler.external_outputs
+        return [
+            Dataset(stored[key], dataset.value, with_stored_inputs(dataset.provenance, stored))
+            for key, dataset in written.items()
+            if self._kept_types is None or dataset.ref.datasetType.name in self._kept_types
+        ]
+
+    def _encode_outputs(self) -> dict[str, ProductFile]:
+        try:
+            return encode_outputs(self._list_kept(SHADOW_RUN), self._formatters)
+        except Exception as error:
+            message = f"the outputs cannot be kept as products: {format_error_chain(error)}"
+            raise PayloadRetryError(message, pipeline=self._uri) from error
 
     def _write(self, run: OutputRun, *, is_shared: bool) -> None:
         """Put all outputs into the repository, or none.
@@ -353,17 +465,8 @@ class RepositoryPipeline:
             Whether a partner's job may write or read the same datasets. If so, existing datasets are kept. Otherwise
             they are replaced, because the results of a whole exposure must be updated when a late detector arrives.
         """
-        written = self._memory_butler.written
-        stored = {
-            key: self._stored_ref(run, dataset.ref) for key, dataset in written.items()
-        } | self._memory_butler.external_outputs
-        kept = [
-            Dataset(stored[key], dataset.value, with_stored_inputs(dataset.provenance, stored))
-            for key, dataset in written.items()
-            if self._kept_types is None or dataset.ref.datasetType.name in self._kept_types
-        ]
         try:
-            run.write(kept, keep_existing=is_shared)
+            run.write(self._list_kept(run.name), keep_existing=is_shared)
         except Exception as error:
             message = f"the outputs cannot be kept in {run.name}: {format_error_chain(error)}"
             raise PayloadRetryError(message, pipeline=self._uri) from error

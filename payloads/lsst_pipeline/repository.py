@@ -53,20 +53,30 @@ class TemporaryRepository:
 @contextlib.contextmanager
 def open_temporary_repository(frame: Frame) -> Iterator[TemporaryRepository]:
     """Make a temporary repository with the records of a frame's exposure and detector."""
+    with open_empty_repository(INPUT_RUN) as butler:
+        yield TemporaryRepository(butler, _insert_records(butler.registry, frame))
+
+
+@contextlib.contextmanager
+def open_empty_repository(run: str, universe: Any = None) -> Iterator[Any]:
+    """Yield the Butler of a temporary repository with one run, and by default with the standard dimensions."""
     butler_module = import_middleware().daf.butler
-    _remove_orphans()
-    folder = tempfile.mkdtemp(prefix=f"{_FOLDER_PREFIX}{os.getpid()}-")
-    try:
+    with make_temporary_folder() as folder:
         config = butler_module.Config()
         config["datastore", "cls"] = _DATASTORE
-        butler_module.Butler.makeRepo(folder, config=config)
-        butler = butler_module.Butler.from_config(folder, writeable=True, run=INPUT_RUN)
+        dimensions = None if universe is None else universe.dimensionConfig
+        butler_module.Butler.makeRepo(folder, config=config, dimensionConfig=dimensions)
+        butler = butler_module.Butler.from_config(folder, writeable=True, run=run)
         try:
-            yield TemporaryRepository(butler, _insert_records(butler.registry, frame))
+            yield butler
         finally:
             getattr(butler, "close", lambda: None)()  # the Butler of 2025 has no such method
-    finally:
-        shutil.rmtree(folder, ignore_errors=True)
+
+
+def make_temporary_folder() -> "tempfile.TemporaryDirectory[str]":
+    """Make a temporary folder, which the next call in any process removes if this process is killed."""
+    _remove_orphans()
+    return tempfile.TemporaryDirectory(prefix=f"{_FOLDER_PREFIX}{os.getpid()}-", ignore_cleanup_errors=True)
 
 
 def _insert_records(registry: Any, frame: Frame) -> dict[str, Any]:

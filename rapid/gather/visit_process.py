@@ -7,9 +7,10 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
 
-from payloads.lsst_pipeline.butler_payload import ButlerPipelineConfig
+from payloads.lsst_pipeline.butler_payload import ButlerPipelineConfig, make_detector_pipeline
 from payloads.lsst_pipeline.partners import PipelineTarget
 from payloads.lsst_pipeline.quanta import RepositoryPipeline
+from payloads.lsst_pipeline.shadow_inputs import JobProducts
 from payloads.lsst_pipeline.zernikes import add_wavefront
 from payloads.plugin import Metric, ProductFile
 from rapid.base.runtime.line_process import serve_lines
@@ -39,13 +40,17 @@ def handle_request(line: str) -> str:
     try:
         config, pipeline = _open_pipeline(json.dumps(request["config"]))
         instrument = config.instrument or summary.camera
-        outputs = pipeline.run(PipelineTarget(instrument, summary.exposure, summary.info, max_snaps=config.max_snaps))
+        target = PipelineTarget(instrument, summary.exposure, summary.info, max_snaps=config.max_snaps)
+        products = open_products(request["products"])
+        job_keys = {int(exposure): keys for exposure, keys in request.get("job_keys", {}).items()}
+        outputs = pipeline.run(target, products=JobProducts(job_keys, products.get))
+
         results = VisitResults(metrics={NOTE_METRIC: outputs.note} if outputs.note else {})
         outputs.add_to(results, config.visit_outputs)
         for datasets in outputs.datasets.values():
             for dataset in datasets.values():
                 add_wavefront(results, dataset, summary.camera)
-        keys = _put_products(results, summary, open_products(request["products"]))
+        keys = _put_products(results, summary, products)
     except RapidError as error:
         return json.dumps({"metrics": {NOTE_METRIC: error.message}})
     return json.dumps({"metrics": results.metrics, "products": keys})
@@ -69,6 +74,7 @@ def _open_pipeline(config_json: str) -> tuple[ButlerPipelineConfig, RepositoryPi
         overrides=config.visit_overrides,
         output_run=config.output_run,
         output_chain=config.output_chain,
+        upstream=make_detector_pipeline(config),
     )
 
 

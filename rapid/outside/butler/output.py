@@ -16,6 +16,7 @@ from typing import Any
 import structlog
 from pydantic import ValidationError
 
+from rapid.definitions.duties import SHADOW_EXTENSION
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import NotFoundError
 from rapid.outside.butler.lazy_import import daf_butler
@@ -80,7 +81,7 @@ def list_output_datasets(
     """
     document = summary.model_dump(mode="json")
     outputs = [_document_dataset(summary.pipeline, "summary", EXPOSURE_DIMENSIONS, None, document)]
-    for kind, key in sorted(summary.products.items()):
+    for kind, key in _list_published(summary.products):
         outputs.append(_product_dataset(summary.pipeline, f"summary_{kind}", EXPOSURE_DIMENSIONS, None, key, load))
     for result in results:
         fields = {
@@ -91,9 +92,14 @@ def list_output_datasets(
             "pipeline": result.pipeline,
         }
         outputs.append(_document_dataset(summary.pipeline, "metrics", DETECTOR_DIMENSIONS, result.detector, fields))
-        for kind, key in sorted(result.products.items()):
+        for kind, key in _list_published(result.products):
             outputs.append(_product_dataset(summary.pipeline, kind, DETECTOR_DIMENSIONS, result.detector, key, load))
     return outputs
+
+
+def _list_published(products: dict[str, str]) -> list[tuple[str, str]]:
+    """Return the kinds and keys of products, without the datasets that shadow mode has kept out of the repository."""
+    return sorted((kind, key) for kind, key in products.items() if not key.endswith(f".{SHADOW_EXTENSION}"))
 
 
 def _document_dataset(

@@ -52,7 +52,39 @@ class BothSides(pipe_base.PipelineTaskConnections, dimensions=RAW_DIMENSIONS):
             adjuster.remove_quantum(by_visit[visit])
 
 
-Single = make_task("raw", "single", RAW_DIMENSIONS)
+class ScaledConnections(pipe_base.PipelineTaskConnections, dimensions=("instrument", "visit")):
+    parts = connectionTypes.Input(
+        name="single", dimensions=RAW_DIMENSIONS, multiple=True, deferLoad=True, **DICT_STORAGE
+    )
+    gain = connectionTypes.PrerequisiteInput(name="gain", dimensions=("instrument",), **DICT_STORAGE)
+    total = connectionTypes.Output(name="scaled", dimensions=("instrument", "visit"), **DICT_STORAGE)
+    unit = connectionTypes.InitInput(name="unit", **DICT_STORAGE)
+
+
+class ScaledConfig(pipe_base.PipelineTaskConfig, pipelineConnections=ScaledConnections):
+    pass
+
+
+class Scaled(AddTask):
+    """Needs all that a visit's task can need: the detectors' outputs, a schema, and a dataset of the observatory."""
+
+    ConfigClass = ScaledConfig
+
+    def __init__(self, *, initInputs, **options) -> None:
+        super().__init__(**options)
+        self.unit = initInputs["unit"]
+
+    def run(self, parts, gain):
+        counts = sum(part.get()["counts"] for part in parts)
+        return pipe_base.Struct(total={"counts": gain["factor"] * counts, **self.unit})
+
+
+class WithUnit(pipe_base.PipelineTaskConnections, dimensions=RAW_DIMENSIONS):
+    unit = connectionTypes.InitOutput(name="unit", **DICT_STORAGE)
+
+
+Single = make_task("raw", "single", RAW_DIMENSIONS, WithUnit)
+Single.unit = {"unit": "ADU"}
 Snaps = make_task("single", "snaps", ("instrument", "visit", "detector"))
 Pair = make_task("single", "pair", ("instrument", "group", "detector"))
 Corner = make_task("single", "corner", RAW_DIMENSIONS, BothHalves)

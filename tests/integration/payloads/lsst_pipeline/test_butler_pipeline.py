@@ -303,18 +303,6 @@ def test_tasks_are_told_how_many_cores_they_may_use(repository):
     assert seen == [4]
 
 
-def test_in_shadow_mode_a_pipeline_runs_but_writes_nothing(repository, monkeypatch):
-    monkeypatch.setenv(READ_ONLY_BUTLER_VARIABLE, "1")
-    frame = make_frame(None)
-    payload(repository, output_chain="shadow").run(frame)
-    assert frame.metrics["quick_summary_n"] == 2
-    with Butler.from_config(repository) as butler:
-        assert not butler.collections.query("shadow*")
-    of_the_visit = RepositoryPipeline(repository, PIPELINE, collections=["shadow"], overrides={}, output_chain="shadow")
-    with pytest.raises(PayloadError, match="skipped in shadow mode"):
-        of_the_visit.open()
-
-
 @pytest.fixture
 def postgres_url():
     """A server whose connections are closed at the end, because a payload keeps its own as long as its process lives."""
