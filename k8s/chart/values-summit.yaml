@@ -24,6 +24,7 @@ settings:
   # The present system's visit workers have 10 GB. A gather's limit leaves 4 GiB beside this for the verdicts.
   RAPID_VISIT_MEMORY_MB: "12000"
   # RAPID_KEEP_BUTLER_OUTPUTS_DAYS: "14" # As the present system does, this removes our post_isr_image.
+  RAPID_KEEP_SHADOW_OUTPUTS_DAYS: "1" # It is set, so that the last ones also expire after the takeover.
   AWS_ENDPOINT_URL: https://s3-butler.cp.lsst.org
   AWS_PROFILE: butler
   AWS_REQUEST_CHECKSUM_CALCULATION: WHEN_REQUIRED
@@ -141,6 +142,44 @@ workers:
   backlog:
     replicas: null
     resources: {requests: {memory: 4Gi}, limits: {memory: 8Gi}}
+
+singleFrame:
+  enabled: false
+  # The steps are those of the present system (lsst-so/rubintv_production, 3d256ff2). It keeps all their outputs, but
+  # a worker holds a connection of the pooler while it writes.
+  pipeline: |
+    pipelines:
+      - name: single_frame
+        version: "1"
+        description: The observatory's single-frame processing, for its zero points, PSF models and images.
+        pool: single_frame
+        time_limit_s: 600
+        steps:
+          - payload: butler_pipeline
+            config:
+              repository: LSSTCam
+              collections: [LSSTCam/defaults]
+              output_chain: LSSTCam/runs/quickLook
+              pipeline: $DRP_PIPE_DIR/pipelines/LSSTCam/quickLook.yaml#step1a-single-visit-detectors
+              visit_pipeline: $DRP_PIPE_DIR/pipelines/LSSTCam/quickLook.yaml#step1b-single-visit-visits
+              keep: [preliminary_visit_image, single_visit_star_footprints]
+              outputs: []
+    rules:
+      - {pipeline: single_frame, beside: true, purposes: [SCIENCE], image_types: [science, acq, engtest, focus]}
+  workers:
+    # A CCD takes longer than a visit, so two workers take turns on each. The present system has 410.
+    replicas: 378
+    shares: 189
+    pools: [single_frame]
+    pinned: true
+    maxUnavailable: 25%
+    resources:
+      requests: {cpu: "1", memory: 4Gi, ephemeral-storage: 200Mi}
+      limits: {cpu: "2", memory: 8Gi, ephemeral-storage: 2Gi}
+  settings:
+    RAPID_KEEP_BUTLER_OUTPUTS_DAYS: "14"
+    RAPID_EXPIRING_DATASET_TYPES: post_isr_image,preliminary_visit_*,single_visit_*,consolidateVisitSummary_*
+  quota: {requests.cpu: "748", requests.memory: 2642Gi}
 
 autoscaler: elastic
 scalingPolicies:

@@ -82,6 +82,7 @@ roles:
       limits: {cpu: "2", memory: 2Gi, ephemeral-storage: 2Gi}
 
 # -- The groups of workers. A pinned group divides the detectors among its replicas; `pinned` may be a CCD selection.
+# With `shares`, it makes only that many parts, so that several replicas serve each.
 # For a group that an autoscaler sizes, set `replicas` to null, so that neither Helm nor Argo CD resets its size.
 # A group's optional `shadowReplicas` applies in shadow mode, until the duty active_optics is taken over.
 workers:
@@ -109,6 +110,11 @@ workers:
     resources:
       requests: {cpu: "2", memory: 2Gi, ephemeral-storage: 200Mi}
       limits: {cpu: "4", memory: 4Gi, ephemeral-storage: 2Gi}
+
+singleFrame:
+  # -- Whether to run the observatory's single-frame pipeline beside the quick look. values-summit.yaml has its
+  # `pipeline` file, its group of `workers`, defaults for `settings`, and the higher limits of the `quota`.
+  enabled: false
 
 # -- What scales the backlog workers: none, hpa, keda or elastic
 autoscaler: none

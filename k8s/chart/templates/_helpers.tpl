@@ -14,9 +14,26 @@ rapid{{ with .Values.instance }}-{{ . }}{{ end }}
 {{- regexReplaceAll `\b(rapid_\w+)` .query $selector | replace "}{" "," }}
 {{- end }}
 
+{{/* The values settings, files, workers and quota as JSON, with what the single-frame pipeline adds if it is enabled. */}}
+{{- define "rapid.withSingleFrame" -}}
+{{- $values := pick .Values "settings" "files" "workers" "quota" | deepCopy }}
+{{- with .Values.singleFrame }}
+{{- if .enabled }}
+{{- $pipeline := required "singleFrame.pipeline must be set, as in values-summit.yaml" .pipeline }}
+{{- $values = merge $values (dict "files" (dict "pipelines" (dict "single_frame.yaml" $pipeline))) }}
+{{- $_ := set $values.workers "single-frame" (required "singleFrame.workers must be set" .workers) }}
+{{- range $name, $value := .settings }}
+{{- if not (hasKey $values.settings $name) }}{{ $_ := set $values.settings $name $value }}{{ end }}
+{{- end }}
+{{- if $values.quota }}{{ $_ := mergeOverwrite $values.quota (.quota | default dict) }}{{ end }}
+{{- end }}
+{{- end }}
+{{- toJson $values }}
+{{- end }}
+
 {{/* The settings that all roles share. */}}
 {{- define "rapid.settings" -}}
-{{- range $name, $value := .Values.settings }}
+{{- range $name, $value := (include "rapid.withSingleFrame" . | fromJson).settings }}
 {{- if and (eq $name "RAPID_RAWS") (kindIs "slice" $value) }}{{ $value = join "," $value }}{{ end }}
 {{- if not (kindIs "invalid" $value) }}
 {{ $name }}: {{ kindIs "string" $value | ternary $value (toRawJson $value) | quote }}

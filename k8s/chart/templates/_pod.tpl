@@ -10,12 +10,13 @@
 {{- $hasAlerts := has $role (list "head" "publish") }}
 {{- $hasButler := and $all.butler.enabled (has $role (list "worker" "gather" "publish")) }}
 {{- $mayWriteButler := include "rapid.mayWriteButler" .root }}
+{{- $singleFrame := and ($all.singleFrame).enabled $all.singleFrame.pipeline | default "" }}
 {{- $builds := has "build" (.values.pools | default list) -}}
 metadata:
   labels: { {{- include "rapid.labels" . }}, app.kubernetes.io/component: {{ $role }}{{ with .group }}, rapid/group: {{ . }}{{ end }}}
   annotations:
     prometheus.io/scrape: "true"
-    checksum/settings: {{ print (include "rapid.settings" .root) (toJson (pick $all "files" "kafka" "telemetry")) ($all.valkey.host | default "") | sha256sum | quote }}
+    checksum/settings: {{ print (include "rapid.settings" .root) (toJson (pick $all "files" "kafka" "telemetry")) ($all.valkey.host | default "") $singleFrame | sha256sum | quote }}
 spec:
   serviceAccountName: rapid-{{ $role }}
   automountServiceAccountToken: false
@@ -97,8 +98,9 @@ spec:
         {{- end }}
         {{- if eq $role "worker" }}
         - {name: RAPID_POOLS, value: {{ join "," .values.pools | quote }}}
+        {{- $shares := min (.values.replicas | default 0) (.values.shares | default .values.replicas | default 0) }}
         {{- $selection := kindIs "string" .values.pinned | ternary (print " of " .values.pinned) "" }}
-        - {name: RAPID_PINNED, value: {{ empty .values.pinned | ternary "" (print "ordinal/" .values.replicas $selection) | quote }}}
+        - {name: RAPID_PINNED, value: {{ empty .values.pinned | ternary "" (print "ordinal/" $shares $selection) | quote }}}
         {{- end }}
         {{- if $builds }}
         - {name: TMPDIR, value: /stacks}

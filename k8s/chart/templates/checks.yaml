@@ -36,18 +36,19 @@
 {{- if and .pooler.enabled (not (and .pooler.cluster .pooler.namespace)) }}
 {{- fail "pooler.cluster and pooler.namespace must be set" }}
 {{- end }}
+{{- $all := include "rapid.withSingleFrame" $ | fromJson }}
 {{- $settings := $.Files.Lines "files/settings.txt" }}
-{{- range $name, $_ := .settings }}
+{{- range $name, $_ := $all.settings }}
 {{- if hasPrefix "RAPID" $name }}
 {{- include "rapid.refuseMisspelling" (dict "name" (trimSuffix "_FILE" $name) "known" $settings "where" "settings") }}
 {{- end }}
 {{- end }}
 {{- $pools := list "science" "wavefront" "build" }}
-{{- range $file, $_ := .files.pipelines }}
+{{- range $file, $_ := $all.files.pipelines }}
 {{- with (fromYaml .).Error }}{{ fail (printf "files.pipelines: %s is not valid YAML: %s" $file .) }}{{ end }}
 {{- range (fromYaml .).pipelines }}{{ $pools = append $pools (.pool | default "science") }}{{ end }}
 {{- end }}
-{{- range $group, $values := .workers }}
+{{- range $group, $values := $all.workers }}
 {{- range $values.pools }}
 {{- include "rapid.refuseMisspelling" (dict "name" . "known" $pools "where" (printf "workers.%s.pools" $group)) }}
 {{- end }}

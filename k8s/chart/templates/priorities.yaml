@@ -8,7 +8,7 @@ value: {{ int $class.value }}
 preemptionPolicy: {{ $class.policy }}
 description: Work of Rapid Analysis on {{ $work }}.
 {{- end }}
-{{- with .Values.quota }}
+{{- with (include "rapid.withSingleFrame" . | fromJson).quota }}
 ---
 apiVersion: v1
 kind: ResourceQuota

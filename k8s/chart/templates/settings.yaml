@@ -3,7 +3,7 @@ kind: ConfigMap
 metadata: {name: rapid-settings}
 data:
   {{- include "rapid.settings" . | indent 2 }}
-{{- range $kind, $files := .Values.files }}
+{{- range $kind, $files := (include "rapid.withSingleFrame" . | fromJson).files }}
 {{- if $files }}
 ---
 apiVersion: v1

@@ -1,5 +1,5 @@
 {{- include "rapid.account" "worker" }}
-{{- range $group, $values := .Values.workers }}
+{{- range $group, $values := (include "rapid.withSingleFrame" . | fromJson).workers }}
 {{- if and (not (include "rapid.closesLoop" $)) (hasKey $values "shadowReplicas") }}
 {{- $values = set (deepCopy $values) "replicas" $values.shadowReplicas }}
 {{- end }}

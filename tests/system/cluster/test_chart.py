@@ -8,6 +8,7 @@ import re
 import sys
 from collections import Counter
 from collections.abc import Iterator
+from fnmatch import fnmatch
 from pathlib import Path
 from typing import Any
 
@@ -176,6 +177,7 @@ def test_the_list_of_secrets_has_the_format_of_phalanx():
         (f"{POLICY},scalingPolicies[0].min_workers=51", "greater than max_workers"),
         (r"quota.request\.cpu=1", "request.cpu"),
         ("workers.science.replicas=null", "needs replicas"),
+        ("singleFrame.enabled=true,singleFrame.pipeline=", "singleFrame.pipeline must be set"),
         ("pooler.cluster=", "must be set"),
         ("pooler.address=10.43.0", "address"),
         ("files.pipelines.mine=pipelines: [", "mine is not valid YAML"),
@@ -591,3 +593,29 @@ async def test_one_ocps_reaches_the_heads_of_both_cameras(tmp_path, monkeypatch,
             await asyncio.to_thread(wait_until, script.recent)
             (request,) = await asyncio.to_thread(script.recent)
             assert (request.source, list(request.spec.select.exposures)) == ("ocs", [int(exposure)])
+
+
+def test_one_value_adds_the_single_frame_pipeline_with_its_workers_expiry_and_quota(read_settings, tmp_path):
+    without, objects = render_chart(*SUMMIT), render_chart(*SUMMIT, "--set=singleFrame.enabled=true")
+    assert "single_frame" not in json.dumps(without)
+    for name, text in find(objects, "ConfigMap", "rapid-pipelines")[0]["data"].items():
+        (tmp_path / name).write_text(text)
+    registry = load_pipeline_registry([tmp_path])
+    assert (registry.kinds["quicklook"], registry.kinds["single_frame"]) == ("stars", "supplement")
+
+    pipeline, settings = registry.get("single_frame"), read_settings(objects, "rapid-worker-single-frame")
+    assert (settings.pools, settings.keep_butler_outputs_days) == (pipeline.pool, 14)
+    for name in ButlerPipelineConfig.model_validate(pipeline.steps[0].config).keep:
+        assert any(fnmatch(name, pattern) for pattern in settings.expiring_dataset_types.split(",")), name
+
+    camera, (group,) = load_camera("LSSTCam"), find(objects, "StatefulSet", "rapid-worker-single-frame")
+    kubernetes_validate.validate(group, "1.33", strict=True)
+    n_pods = group["spec"]["replicas"]
+    shares = (pinned_detectors(settings.pinned, camera, f"worker-{ordinal}") for ordinal in range(n_pods))
+    assert Counter(detector for share in shares for detector in share) == dict.fromkeys(camera.science_ids, 2)
+
+    requests = group["spec"]["template"]["spec"]["containers"][0]["resources"]["requests"]
+    before, after = (find(chart, "ResourceQuota", "rapid")[0]["spec"]["hard"] for chart in (without, objects))
+    for name in ("cpu", "memory"):
+        added = parse_quantity(after[f"requests.{name}"]) - parse_quantity(before[f"requests.{name}"])
+        assert added == n_pods * parse_quantity(requests[name])
