@@ -5,6 +5,7 @@ import threading
 import time
 from datetime import UTC, datetime
 from itertools import groupby
+from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
@@ -20,6 +21,7 @@ from rapid.system.settings import RoleSettings
 
 if TYPE_CHECKING:
     from rapid.publish.consdb_comparison import ConsDBReader, Delays, NightComparison
+    from rapid.publish.steering_comparison import SteeringComparison
 
 WATCH_INTERVAL_S = 1.0
 """Time between two queries while ConsDB is watched, which limits the precision of the delays [s]."""
@@ -32,12 +34,16 @@ def compare(
     stores: DataStores,
     night: Annotated[int, typer.Argument(parser=read_day, metavar="DAY", help="The night, such as 20261120.")],
     consdb: Annotated[str | None, typer.Option(help="ConsDB's REST server [RAPID_PUBLISH_CONSDB].")] = None,
+    pointing: Annotated[
+        Path | None,
+        typer.Option(metavar="FOLDER", help="Folder of the other system's pointing offsets [RAPID_PUBLISH_POINTING]."),
+    ] = None,
     watch_s: Annotated[
         float, typer.Option("--watch", min=0, help="First watch ConsDB for this time, to measure its delays [s].")
     ] = 0.0,
     as_json: AsJson = False,
 ) -> None:
-    """Compare a night's numbers and delays with those of the system that fills ConsDB. It writes nothing.
+    """Compare a night's numbers, Zernikes, pointing offsets and delays with those of another system. It writes nothing.
 
     Example: rapid sinks compare 20261120 --consdb http://consdb-pq.consdb:8080/consdb --watch 600
     """
@@ -45,7 +51,8 @@ def compare(
     from rapid.stores.products.store import open_products
 
     settings, name, results = stores.settings, stores.camera.name, stores.results
-    url = consdb or load_settings(RoleSettings).publish_consdb  # shadow mode has removed it from `settings`
+    configured = load_settings(RoleSettings)  # Shadow mode has removed the destinations from `settings`.
+    url = consdb or configured.publish_consdb
     if not url:
         raise ConfigurationError("consdb", "give --consdb, or set RAPID_PUBLISH_CONSDB")
     if not (instrument := load_catalogue(name, None, settings.publish_channels).consdb):
@@ -60,6 +67,7 @@ def compare(
         day_obs=night,
         appeared_at=appeared_at,
         products=open_products(settings.products),
+        pointing_folder=pointing or configured.publish_pointing,
     )
     if not (report.n_common or report.only_ours or report.only_theirs):
         raise NotFoundError("night", night, name)
@@ -105,7 +113,46 @@ def format_comparison(report: "NightComparison") -> str:
         for table, group in groupby((name.split(".") for name in names), key=lambda parts: parts[0]):
             text = f"{table}: {', '.join(column for _, column in group)}"
             lines += textwrap.wrap(text, 100, initial_indent="  ", subsequent_indent="    ")
+
+    lines += _format_steering("Zernikes", report.zernikes)
+    if report.pointing is None:
+        lines += ["", f"Pointing offsets are not compared: {report.pointing_note}"]
+    else:
+        lines += _format_steering("Pointing offsets", report.pointing)
     return "\n".join(lines)
+
+
+def _format_steering(title: str, comparison: "SteeringComparison") -> list[str]:
+    """Return the differences of each exposure, then those of each term, and their total."""
+    lines = [
+        "",
+        f"{title}, ours minus theirs [{comparison.unit}]. Exposures in both systems: {len(comparison.exposures)}",
+        f"Only ours:   {_format_numbers(comparison.only_ours)}",
+        f"Only theirs: {_format_numbers(comparison.only_theirs)}",
+    ]
+    if not comparison.exposures:
+        return lines
+
+    exposure_rows = []
+    for exposure in comparison.exposures:
+        largest = max(exposure.values, key=lambda value: abs(value.difference))
+        place = largest.term if largest.detector is None else f"{largest.term} of detector {largest.detector}"
+        differences = f"{exposure.rms_difference:.3f}", f"{largest.difference:+.3f}"
+        exposure_rows.append((exposure.seq_num, len(exposure.values), exposure.n_unmatched, *differences, place))
+    lines += ["", *format_table(("exposure", "n", "unmatched", "rms", "largest", "in"), exposure_rows, align=">>>>><")]
+
+    term_rows = [
+        (
+            one.term,
+            one.n_values,
+            f"{one.median_difference:+.3f}",
+            f"{one.rms_difference:.3f}",
+            f"{one.largest_difference:+.3f}",
+        )
+        for one in comparison.terms
+    ]
+    lines += ["", *format_table(("term", "n", "median", "rms", "largest"), term_rows, align="<>>>>")]
+    return [*lines, f"In total, the rms is {comparison.rms_difference:.3f} {comparison.unit}."]
 
 
 def _format_numbers(seq_nums: list[int]) -> str:

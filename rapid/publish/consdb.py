@@ -7,13 +7,17 @@ names. The bulk endpoint is not used, because it sets missing columns to null an
 The server refuses null, so missing values are omitted. A number that was sent before and is now outdated becomes NaN,
 and an outdated count becomes 0. The server also refuses a whole row that has an unknown column, so the client reads each
 table's schema first, and drops and reports the unknown columns.
+
+Our quick look and the observatory's ``calibrateImage`` write to the same rows, and both measure zero points. The task
+replaces all of `TASK_COLUMNS`, and the quick look leaves them alone in a row that has the task's values. So a row ends the
+same in either order.
 """
 
 import json
 import math
 import threading
 import time
-from collections.abc import Mapping, Set
+from collections.abc import Container, Mapping, Set
 from typing import Any
 from urllib.parse import quote
 
@@ -22,7 +26,14 @@ import structlog
 from rapid.base.http.http_client import HttpClient
 from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError, RefusedError, StoreError
-from rapid.publish.consdb_rows import VERDICT_KEYS, VERDICT_TABLE, Row, load_columns, make_tables
+from rapid.publish.consdb_conventions import (
+    OTHER_SPELLING,
+    PSF_MODEL_COLUMNS,
+    TASK_COLUMNS,
+    select_columns,
+    spell_column,
+)
+from rapid.publish.consdb_rows import VERDICT_KEYS, VERDICT_TABLE, Row, has_task_statistics, load_columns, make_tables
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.publish.rubintv.night import dump
@@ -37,6 +48,9 @@ SCHEMA_CACHE_S = 3600.0
 
 ROUTE_NOT_FOUND_BODY = {"detail": "Not Found"}
 """Response of a server without ConsDB's routes, for example if the URL lacks ``/consdb``."""
+
+N_EXPOSURE_LOCKS = 16
+"""Number of locks among which the exposures are divided, so that different ones are usually sent in parallel."""
 
 INTEGER_TYPES = frozenset({"INTEGER", "BIGINT", "SMALLINT"})
 
@@ -85,6 +99,7 @@ class ConsDBClient(ResultsDestination):
         self._schemas: dict[str, tuple[float, Mapping[str, str] | None]] = {}
         self._dropped_columns: dict[str, set[str]] = {}
         self._lock = threading.Lock()
+        self._exposure_locks = [threading.Lock() for _ in range(N_EXPOSURE_LOCKS)]
 
     @property
     def dropped(self) -> dict[str, list[str]]:
@@ -102,9 +117,8 @@ class ConsDBClient(ResultsDestination):
         if summary.is_build or not summary.n_finished:
             return None
         tables = make_tables(summary, results, self._column_metrics, self._products)
-        return dump(
-            {"day_obs": summary.day_obs, "seq_num": summary.seq_num, "version": summary.version, "tables": tables}
-        )
+        identity = {"day_obs": summary.day_obs, "seq_num": summary.seq_num, "version": summary.version}
+        return dump({**identity, "is_of_task": has_task_statistics(results), "tables": tables})
 
     def send(self, parcel: OutboxMessage, data: bytes) -> None:  # noqa: ARG002 - the exposure is given in `data`
         """Write the rows of a summary.
@@ -119,52 +133,73 @@ class ConsDBClient(ResultsDestination):
             Raised if it refuses some of the rows; the others were written.
         """
         document = json.loads(data)
-        day_obs, seq_num = document["day_obs"], document["seq_num"]
-        refused = []
-        for table, rows in document["tables"].items():
-            outdated: dict[str, Row] = {}
-            # Only an earlier version can have left outdated values.
-            if table != VERDICT_TABLE and document["version"] > 1:
-                try:
-                    outdated = self._find_outdated(table, day_obs, seq_num, rows)
-                except RefusedError as error:
-                    refused.append(f"{table}: {error.message}")
-            for detector, values in rows.items():
-                path = f"{table}/by_seq_num/{day_obs}/{seq_num}" + (f"/{detector}" if detector else "")
-                try:
-                    if table == VERDICT_TABLE:
-                        self._write_flexdata(f"{day_obs}{seq_num:05d}", values)
-                    else:
-                        measured = {name: value for name, value in values.items() if value is not None}
-                        cleared = {
-                            name: value for name, value in outdated.get(detector, {}).items() if name not in measured
-                        }
-                        self._insert(table, f"{self.instrument}/{path}", measured | cleared)
-                except RefusedError as error:
-                    refused.append(f"{table} {detector}".rstrip() + f": {error.message}")
+        # What is written depends on what a row has, so the pipelines of one exposure take turns.
+        with self._exposure_locks[document["seq_num"] % N_EXPOSURE_LOCKS]:
+            refused = [reason for table in document["tables"] for reason in self._write_table(table, document)]
         if refused:
             suffix = f" (and {pluralize(len(refused) - 1, 'more row')})" if len(refused) > 1 else ""
             raise RefusedError(f"{refused[0]}{suffix}")
 
-    def _find_outdated(self, table: str, day_obs: int, seq_num: int, rows: Mapping[str, Row]) -> dict[str, Row]:
-        """Return, by detector, NaN or 0 for each column that has a value on the server but none in the new rows."""
+    def _write_table(self, table: str, document: Mapping[str, Any]) -> list[str]:
+        """Write a message's rows of one table, and return the reasons for all that was refused."""
+        day_obs, seq_num = document["day_obs"], document["seq_num"]
+        rows, refused = document["tables"][table], []
+        if rows and table != VERDICT_TABLE:
+            try:
+                rows = self._fit_to_server(table, document)
+            except RefusedError as error:
+                refused.append(f"{table}: {error.message}")
+
+        for detector, values in rows.items():
+            path = f"{self.instrument}/{table}/by_seq_num/{day_obs}/{seq_num}" + (f"/{detector}" if detector else "")
+            try:
+                if table == VERDICT_TABLE:
+                    self._write_flexdata(f"{day_obs}{seq_num:05d}", values)
+                else:
+                    self._insert(table, path, {name: value for name, value in values.items() if value is not None})
+            except RefusedError as error:
+                refused.append(f"{table} {detector}".rstrip() + f": {error.message}")
+        return refused
+
+    def _fit_to_server(self, table: str, document: Mapping[str, Any]) -> dict[str, Row]:
+        """Return a table's rows with NaN or 0 for outdated values, and without the columns of another source."""
         column_types = self._read_schema(table) or {}
-        names = sorted(
-            {name for row in rows.values() for name, value in row.items() if value is None} & column_types.keys()
-        )
+        rows = {detector: _spell_row(row, column_types) for detector, row in document["tables"][table].items()}
+        is_of_task = document.get("is_of_task", False)
+
+        # Only an earlier version can have left outdated values, or the quick look in the columns of the task.
+        may_be_outdated = document["version"] > 1 or is_of_task
+        empty = {name for row in rows.values() for name, value in row.items() if value is None and may_be_outdated}
+        task_markers = set() if is_of_task else select_columns(column_types, PSF_MODEL_COLUMNS)
+        names = sorted((empty & column_types.keys()) | task_markers)
+
+        for detector, filled in self._find_filled(table, document["day_obs"], document["seq_num"], names).items():
+            row = rows.get(detector, {})
+            outdated = [name for name, value in row.items() if value is None and name in filled]
+            row |= {name: 0 if column_types[name] in INTEGER_TYPES else math.nan for name in outdated}
+            if filled & task_markers:
+                row |= dict.fromkeys(select_columns(row, TASK_COLUMNS))
+        return rows
+
+    def _find_filled(self, table: str, day_obs: int, seq_num: int, names: list[str]) -> dict[str, set[str]]:
+        """Return, by detector, which of some columns have a value on the server."""
+        column_types = self._read_schema(table) or {}
         if not names:
             return {}
         # Ask only whether the columns are filled, because the server cannot serialise a NaN.
         selection = ", ".join([f'"{name}" IS NOT NULL' for name in names] + ["detector"] * ("detector" in column_types))
         where = f"day_obs = {int(day_obs)} AND seq_num = {int(seq_num)}"
         sql = f'SELECT {selection} FROM "cdb_{self.instrument}"."{table}" WHERE {where}'  # noqa: S608 - names from the schema
-        status, response = self._request("POST", "query", {"query": sql})
+        try:
+            status, response = self._request("POST", "query", {"query": sql})
+        except DeferredError:
+            self._schemas.pop(table, None)  # A column may have been renamed.
+            raise
         if status >= 300 or not isinstance(response, dict):
             raise self._make_refusal(status, response)
-        cleared = {name: 0 if column_types[name] in INTEGER_TYPES else math.nan for name in names}
         return {
             str(filled_flags[len(names)]) if len(filled_flags) > len(names) else "": {
-                name: cleared[name] for name, is_filled in zip(names, filled_flags, strict=False) if is_filled
+                name for name, is_filled in zip(names, filled_flags, strict=False) if is_filled
             }
             for filled_flags in response.get("data", [])
         }
@@ -172,7 +207,8 @@ class ConsDBClient(ResultsDestination):
     def _insert(self, table: str, path: str, values: Row) -> None:
         types = self._read_schema(table)
         schema_columns: Set[str] | None = None if types is None else types.keys()
-        for _ in range(3):
+        refused_columns: set[str] = set()
+        for _ in range(4):
             row = self._drop_unknown(table, values, schema_columns)
             if not row:
                 return
@@ -184,8 +220,12 @@ class ConsDBClient(ResultsDestination):
             unknown_columns = _parse_unknown_columns(response) if status in {400, 404, 422} else set()
             if not unknown_columns & row.keys():
                 raise self._make_refusal(status, response)
-            self._report_dropped(table, unknown_columns)
-            schema_columns = (row.keys() if schema_columns is None else schema_columns) - unknown_columns
+
+            # The schema has changed since it was read, or the server does not provide it.
+            self._schemas.pop(table, None)
+            refused_columns |= unknown_columns
+            other_spellings = {OTHER_SPELLING.get(name, name) for name in unknown_columns}
+            schema_columns = (row.keys() | other_spellings) - refused_columns
         raise RefusedError(f"the columns of {table} change with every response")
 
     def _write_flexdata(self, exposure: str, values: Row) -> None:
@@ -204,6 +244,7 @@ class ConsDBClient(ResultsDestination):
     def _drop_unknown(self, table: str, values: Row, schema_columns: Set[str] | None) -> Row:
         if schema_columns is None:
             return values
+        values = _spell_row(values, schema_columns)
         if unknown := values.keys() - schema_columns:
             self._report_dropped(table, unknown)
         return {name: value for name, value in values.items() if name in schema_columns}
@@ -248,6 +289,10 @@ class ConsDBClient(ResultsDestination):
 
     def _make_refusal(self, status: int, document: Any) -> RefusedError:
         return RefusedError(f"{status} {hide_secrets(json.dumps(document), self._secrets)[:200]}")
+
+
+def _spell_row(row: Row, known: Container[str]) -> Row:
+    return {spell_column(name, known): value for name, value in row.items()}
 
 
 def _parse_unknown_columns(response: Any) -> set[str]:

@@ -1,7 +1,8 @@
 """Convert our metrics for the ConsDB columns that are defined differently: effective exposure time, Zernikes and task statistics."""
 
+import re
 import statistics
-from collections.abc import Mapping
+from collections.abc import Container, Iterable, Mapping
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -56,6 +57,38 @@ TASK_STATISTICS_COLUMNS = {
 
 Our quick look measures the first two if it has a reference catalogue, and has an estimate of its own for ``psf_area``.
 """
+
+PSF_MODEL_COLUMNS = frozenset(TASK_STATISTICS_COLUMNS) - {"astrom_offset_mean", "astrom_offset_std", "psf_area"}
+"""The columns that only ``calibrateImage`` fills. A value in one of them shows that it has run."""
+
+TASK_COLUMNS = frozenset(
+    {*TASK_STATISTICS_COLUMNS, "zero_point", "stats_mag_lim", "eff_time", "eff_time_zero_point_scale"}
+)
+"""The columns of which ``calibrateImage`` is the only source where it has run. The last three rest on the zero point."""
+
+RENAMED_COLUMNS = {
+    name: f"psf_{name}" for name in ("coma_1", "coma_2", "trefoil_1", "trefoil_2", "kurtosis", "e4_1", "e4_2")
+}
+"""The new names of columns by their old ones, from lsst/sdm_schemas (ff42ab7). A server may have either."""
+
+OTHER_SPELLING = RENAMED_COLUMNS | {new: old for old, new in RENAMED_COLUMNS.items()}
+
+
+def spell_column(name: str, known: Container[str]) -> str:
+    """Return the spelling of a column that is among the known ones; the given one if there is none."""
+    other = OTHER_SPELLING.get(name, name)
+    return other if other in known and name not in known else name
+
+
+def select_columns(names: Iterable[str], columns: Container[str]) -> set[str]:
+    """Return the names that are among some columns of a detector, or that are their statistics in a visit's row.
+
+    Examples
+    --------
+    >>> sorted(select_columns(["zero_point", "zero_point_max", "eff_time_sky_bg_scale"], TASK_COLUMNS))
+    ['zero_point', 'zero_point_max']
+    """
+    return {name for name in names if name in columns or re.sub(r"_(min|median|max)$", "", name) in columns}
 
 
 def effective_time(metrics: Mapping[str, Metric], fiducial: Fiducial, *, exposure_s: float) -> dict[str, float | None]:

@@ -18,14 +18,17 @@ from payloads.focus.optics import OPTICS_BY_CAMERA
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.metrics import metric_catalogue
+from rapid.definitions.pipeline_kinds import PipelineKind
 from rapid.documents import FrozenModel
 from rapid.errors import NotFoundError
 from rapid.publish.consdb_conventions import (
     EFFECTIVE_TIME,
     FIDUCIALS,
+    TASK_COLUMNS,
     TASK_STATISTICS_COLUMNS,
     effective_time,
     mean_zernikes,
+    select_columns,
     zernikes_by_detector,
     zernikes_from_table,
 )
@@ -48,6 +51,9 @@ VERDICT_KEYS = {
 
 ZERO_POINTS_PER_SECOND = frozenset({"zero_point_mag"})
 """Metrics that are zero points for one electron per second. ConsDB's zero points are for one electron per exposure."""
+
+PSF_MODEL_METRIC = TASK_STATISTICS_COLUMNS["psf_area"]
+"""A metric that every result of ``calibrateImage`` has. It is None if the task could not fit a PSF model."""
 
 Value = float | int | str | bool | None
 """None for a number that was not measured."""
@@ -227,10 +233,42 @@ def add_task_statistics(results: list[DetectorResult], columns: ConsDBColumns) -
     return columns.model_copy(update={"detector": columns.detector | measured, "visit": columns.visit | measured})
 
 
+def has_task_statistics(results: list[DetectorResult]) -> bool:
+    """Return whether results come from the observatory's ``calibrateImage``."""
+    return any(PSF_MODEL_METRIC in result.metrics for result in results)
+
+
 def make_tables(
     summary: ExposureSummary, results: list[DetectorResult], columns: ConsDBColumns, products: ProductsStore | None
 ) -> dict[str, dict[str, Row]]:
     """Return the rows of a summary by table and detector id. The key of a row about the whole exposure is ``""``."""
+    is_supplement = summary.pipeline_kind is PipelineKind.SUPPLEMENT and is_science_summary(summary)
+    if not is_supplement:
+        return _make_all_rows(summary, results, columns, products)
+
+    # The quick look writes to the same rows, and keeps all columns that the supplement does not own.
+    has_statistics = has_task_statistics(results)
+    if has_statistics:
+        results = [result for result in results if result.metrics.get(PSF_MODEL_METRIC) is not None]
+    tables: dict[str, dict[str, Row]] = {}
+    for table, rows in _make_all_rows(summary, results, columns, products).items():
+        for key, row in rows.items():
+            names = select_columns(row, TASK_COLUMNS) if has_statistics else _list_measured(row)
+            if names & _list_measured(row):
+                own_row = {name: value for name, value in row.items() if name in names or name.endswith("_id")}
+                tables.setdefault(table, {})[key] = own_row
+    return tables
+
+
+def _list_measured(row: Row) -> set[str]:
+    """Return the columns of a row that have a measurement."""
+    filled = {name for name, value in row.items() if value is not None and not name.endswith("_id")}
+    return filled - {"n_inputs", *VERDICT_KEYS}
+
+
+def _make_all_rows(
+    summary: ExposureSummary, results: list[DetectorResult], columns: ConsDBColumns, products: ProductsStore | None
+) -> dict[str, dict[str, Row]]:
     exposure = summary.exposure
     results, columns = add_effective_time(summary, results, add_task_statistics(results, columns))
     exposure_time_s = summary.metadata.exposure_time_s
@@ -269,13 +307,8 @@ def _add_optics(summary: ExposureSummary, tables: dict[str, dict[str, Row]], pro
     """Add the rotator angle and the Zernikes to a visit's rows."""
     if summary.camera not in OPTICS_BY_CAMERA:
         return
-    camera = load_camera(summary.camera)
-    rotator_deg = physical_rotator_deg(summary.info, camera)
-    try:
-        by_detector = {} if products is None else _read_zernikes(summary, products, rotator_deg=rotator_deg)
-    except NotFoundError:
-        log.warning("the wavefront was deleted: no Zernikes are sent", exposure_id=summary.exposure)
-        by_detector = {}
+    rotator_deg = physical_rotator_deg(summary.info, load_camera(summary.camera))
+    by_detector = read_zernikes(summary, products)
     angle = {} if rotator_deg is None else {"physical_rotator_angle": rotator_deg}
     if angle or by_detector:
         tables["visit1_quicklook"][""] |= {"visit_id": summary.exposure, **angle, **mean_zernikes(by_detector)}
@@ -284,16 +317,22 @@ def _add_optics(summary: ExposureSummary, tables: dict[str, dict[str, Row]], pro
         row |= {"ccdvisit_id": ccd_id(summary.camera, summary.exposure, detector), **zernikes}
 
 
-def _read_zernikes(
-    summary: ExposureSummary, products: ProductsStore, *, rotator_deg: float | None
-) -> dict[int, dict[str, float]]:
+def read_zernikes(summary: ExposureSummary, products: ProductsStore | None) -> dict[int, dict[str, float]]:
     """Return the Zernike columns by detector. Those of our own fit need the rotator angle to be rotated."""
+    if products is None or summary.camera not in OPTICS_BY_CAMERA:
+        return {}
     camera = load_camera(summary.camera)
-    if DETECTORS_PRODUCT in summary.products:
-        return zernikes_from_table(json.loads(products.get(summary.products[DETECTORS_PRODUCT])), camera)
-    if REPORT_PRODUCT in summary.products and rotator_deg is not None:
-        report = JointReport.model_validate_json(products.get(summary.products[REPORT_PRODUCT]))
-        return zernikes_by_detector(report, camera, rotator_deg=rotator_deg)
+    try:
+        if DETECTORS_PRODUCT in summary.products:
+            return zernikes_from_table(json.loads(products.get(summary.products[DETECTORS_PRODUCT])), camera)
+        if (
+            REPORT_PRODUCT in summary.products
+            and (rotator_deg := physical_rotator_deg(summary.info, camera)) is not None
+        ):
+            report = JointReport.model_validate_json(products.get(summary.products[REPORT_PRODUCT]))
+            return zernikes_by_detector(report, camera, rotator_deg=rotator_deg)
+    except NotFoundError:
+        log.warning("the wavefront was deleted, so its Zernikes are left out", exposure_id=summary.exposure)
     return {}
 
 

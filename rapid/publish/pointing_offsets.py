@@ -5,7 +5,9 @@ Columns, signs and file are those of ``oneOffProcessing.py`` and ``timedServices
 (3d256ff2). The file is a destination of its own, so that the script never waits for RubinTV's bucket.
 """
 
+import contextlib
 import json
+import math
 from pathlib import Path
 from typing import Any
 
@@ -23,6 +25,7 @@ from rapid.stores.results.models import DetectorResult, ExposureSummary
 
 log = structlog.get_logger()
 
+FILE_NAME = "dayObs_{day_obs}.json"
 COLUMN_BY_OFFSET = {"delta_ra_arcsec": "delta Ra (arcsec)", "delta_dec_arcsec": "delta Dec (arcsec)"}
 
 
@@ -47,6 +50,32 @@ def compute_pointing_offsets(summary: ExposureSummary) -> dict[str, float]:
     return {"delta_ra_arcsec": round(3600.0 * delta_ra_deg, 2), "delta_dec_arcsec": round(3600.0 * delta_dec_deg, 2)}
 
 
+def read_pointing_offsets(folder: Path, day_obs: int) -> dict[int, dict[str, float]]:
+    """Return the offsets in a night's file by sequence number, as `compute_pointing_offsets` does. Nothing is changed.
+
+    Raises
+    ------
+    StoreError
+        Raised if the file is missing or damaged.
+    """
+    path = folder / FILE_NAME.format(day_obs=day_obs)
+    try:
+        rows = json.loads(path.read_bytes()).items()
+    except OSError as error:
+        raise StoreError(f"{path} cannot be read: {error.strerror}") from error
+    except (ValueError, AttributeError) as error:
+        raise StoreError(f"{path} is not a table in JSON") from error
+
+    offsets: dict[int, dict[str, float]] = {}
+    for seq_num, row in rows:
+        for name, column in COLUMN_BY_OFFSET.items():
+            # The present system writes its numbers as text, and has rows without offsets.
+            with contextlib.suppress(KeyError, TypeError, ValueError):
+                if math.isfinite(value := float(row[column])):
+                    offsets.setdefault(int(seq_num), {})[name] = value
+    return offsets
+
+
 class PointingOffsetFiles(ResultsDestination):
     """The folder with the file ``dayObs_YYYYMMDD.json`` of each night. Whatever else a file holds is kept."""
 
@@ -66,7 +95,7 @@ class PointingOffsetFiles(ResultsDestination):
     def send(self, parcel: OutboxMessage, data: bytes) -> None:  # noqa: ARG002 - the body names the exposure
         """Add an exposure's columns to the file of its night. Raise `StoreError` if that cannot be written."""
         message = json.loads(data)
-        path = self._folder / f"dayObs_{message['day_obs']}.json"
+        path = self._folder / FILE_NAME.format(day_obs=message["day_obs"])
         try:
             table = _read_table(path)
             row = table.setdefault(str(message["seq_num"]), {})

@@ -77,8 +77,10 @@ class RealConsDB:
 
 
 @contextmanager
-def serve_real_consdb(log: Path, host: str = "127.0.0.1") -> Iterator[RealConsDB]:
-    """Run the server on an empty database with the schemas of all instruments."""
+def serve_real_consdb(
+    log: Path, host: str = "127.0.0.1", renamed: dict[str, str] | None = None
+) -> Iterator[RealConsDB]:
+    """Run the server on an empty database with the schemas of all instruments, and perhaps renamed columns of CCDs."""
     python = Path(os.environ[PYTHON])
     with serve_postgres() as database:
         engine = database.replace("postgresql://", "postgresql+psycopg2://")
@@ -93,6 +95,9 @@ def serve_real_consdb(log: Path, host: str = "127.0.0.1") -> Iterator[RealConsDB
 
         with ThreadPoolExecutor() as threads:
             list(threads.map(create_schema, INSTRUMENTS))
+        with psycopg.connect(database) as connection:
+            for old, new in (renamed or {}).items():
+                connection.execute(f"ALTER TABLE cdb_lsstcam.ccdvisit1_quicklook RENAME {old} TO {new}".encode())
         port = free_port()
         environment = os.environ | {
             "POSTGRES_URL": engine,

@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pytest
 from typer.testing import CliRunner
 
+from payloads.focus.joint_documents import DETECTORS_PRODUCT
 from rapid.cli import app
 from rapid.cli.sinks_compare import watch
 from rapid.errors import StoreError
@@ -22,8 +23,15 @@ NIGHT = 20261120
 END = datetime(2026, 11, 21, 3, 0, tzinfo=UTC)
 END_TAI = "2026-11-21T03:00:37"
 COLUMNS = {"visit1_quicklook": ["n_inputs", "psf_sigma_median"], "exposure_quicklook": ["postisr_pixel_median_median"]}
-COLUMNS |= {"ccdvisit1_quicklook": ["zero_point", "psf_area"], "ccdexposure_quicklook": ["postisr_pixel_median"]}
+COLUMNS |= {
+    "ccdvisit1_quicklook": ["zero_point", "psf_area", "detector", "z4", "z7", "psf_coma_1"],
+    "ccdexposure_quicklook": ["postisr_pixel_median"],
+}
 THEIR_VISITS = [(1, 189, 1.9), (2, 189, 1.8), (3, 189, math.inf), (5, 189, 2.0), (6, None, None)]
+THEIR_CCDS = [
+    (1, 32.1, None, 94, None, None, 0.1), (5, 32.1, 50.0, 191, 0.1, 0.1, None), (7, None, None, 191, 0.2, 0.5, None),
+    (7, None, None, 203, 0.1, math.inf, None), (8, None, None, 94, 0.5, 0.1, None),
+]  # fmt: skip
 
 
 @pytest.fixture
@@ -33,8 +41,7 @@ def consdb_url() -> Iterator[str]:
         for table, names in COLUMNS.items():
             database.execute(f"CREATE TABLE cdb_lsstcam.{table} (day_obs, seq_num, {', '.join(names)})")
         database.executemany("INSERT INTO visit1_quicklook VALUES (20261120, ?, ?, ?)", THEIR_VISITS)
-        their_ccds = [(1, 32.1, None), (5, 32.1, 50.0)]
-        database.executemany("INSERT INTO ccdvisit1_quicklook VALUES (20261120, ?, ?, ?)", their_ccds)
+        database.executemany("INSERT INTO ccdvisit1_quicklook VALUES (20261120, ?, ?, ?, ?, ?, ?, ?)", THEIR_CCDS)
         database.execute("PRAGMA query_only = ON")
 
         def answer(request) -> tuple[int, str]:
@@ -51,7 +58,7 @@ def consdb_url() -> Iterator[str]:
 def night(results):
     """Return a store with four exposures, each summarised ``seq_num`` seconds after its end and again later."""
     for seq_num in (1, 2, 3, 4):
-        results.put_result(make_result(seq_num, metrics={"psf_sigma_px": 2.0}))
+        results.put_result(make_result(seq_num, metrics={"psf_sigma_px": 2.0, "psf_coma1": 0.1}))
         for version, delay_s in ((1, seq_num), (2, 500)):
             times = {"info": {"end": END_TAI}, "gathered_at": END + timedelta(seconds=delay_s)}
             results.put_summary(make_summary(seq_num, version, **times))
@@ -88,3 +95,44 @@ def test_only_rows_that_are_seen_to_appear_get_a_time(monkeypatch):
     monkeypatch.setattr("rapid.cli.sinks_compare.WATCH_INTERVAL_S", 0.0)
     monkeypatch.setattr("rapid.cli.sinks_compare.time", SimpleNamespace(monotonic=lambda: 0.0 if answers else 9.0))
     assert watch(SimpleNamespace(list_summarised=list_summarised), NIGHT, duration_s=1.0).keys() == {2, 4}
+
+
+def run_compare(folder, consdb_url: str, *options: str) -> str:
+    settings = {"RAPID_SHADOW": "true", "RAPID_PUBLISH_POINTING": str(folder), "RAPID_READ_ONLY_BUTLER": ""}
+    words = ["sinks", "compare", str(NIGHT), "--data", str(folder), "--consdb", consdb_url, *options]
+    return CliRunner().invoke(app, words, env=settings, catch_exceptions=False).stdout
+
+
+def test_the_zernikes_of_corners_and_pairs_are_compared_by_detector(results, products, consdb_url, tmp_path):
+    corners = {"detector": ["R00_SW0", "R44_SW0"], "z4": [0.5, 0.1], "z7": [0.1, 0.3]}
+    pair = {"detector": ["R22_S11"], "z4": [0.5], "z7": [0.1]}
+    for seq_num, image_type, table in ((7, "science", corners), (8, "cwfs", pair), (9, "science", corners)):
+        products.put(key := f"{seq_num}.json", json.dumps(table).encode())
+        results.put_summary(
+            make_summary(seq_num, pipeline="wavefront", image_type=image_type, products={DETECTORS_PRODUCT: key})
+        )
+
+    report = json.loads(run_compare(tmp_path, consdb_url, "--json"))["zernikes"]
+    assert (report["only_ours"], report["only_theirs"]) == ([9], [5])
+    assert [entry["rms_difference"] for entry in report["exposures"]] == pytest.approx([0.5 / math.sqrt(3), 0.0])
+    assert report["rms_difference"] == pytest.approx(0.5 / math.sqrt(5))
+    text = " ".join(run_compare(tmp_path, consdb_url).split())
+    assert "7 3 1 0.289 -0.400 z7 of detector 191" in text
+    assert "z4 3 +0.000 0.173 +0.300" in text
+
+
+def test_the_pointing_offsets_are_compared_with_the_file_of_the_script(results, consdb_url, tmp_path):
+    offsets = {"pointing_offset_ra_arcsec_median": 5.0, "pointing_offset_dec_arcsec_median": -2.0}
+    for seq_num in (1, 2):
+        results.put_summary(make_summary(seq_num, metrics=offsets, info={"ra_deg": 10.0, "dec_deg": -60.0}))
+    assert "Pointing offsets are not compared" in run_compare(tmp_path, consdb_url)
+
+    (path := tmp_path / f"dayObs_{NIGHT}.json").write_text("{")
+    assert "is not a table in JSON" in run_compare(tmp_path, consdb_url)
+    assert path.read_text() == "{", "it belongs to the other system"
+
+    theirs = {"delta Ra (arcsec)": "-10.5", "delta Dec (arcsec)": 2.0}
+    path.write_text(json.dumps({"1": theirs, "2": {"delta Ra (arcsec)": "nan"}, "3": theirs, "4": None}))
+    report = json.loads(run_compare(tmp_path, consdb_url, "--json"))["pointing"]
+    assert (report["only_ours"], report["only_theirs"]) == ([2], [3])
+    assert [term["median_difference"] for term in report["terms"]] == pytest.approx([0.5, 0.0])

@@ -11,7 +11,7 @@ from payloads.lsst_pipeline.summary_stats import FIELDS_BY_METRIC
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.metrics import metric_catalogue
 from rapid.publish.consdb import ConsDBClient
-from rapid.publish.consdb_conventions import TASK_STATISTICS_COLUMNS
+from rapid.publish.consdb_conventions import RENAMED_COLUMNS, TASK_STATISTICS_COLUMNS
 from rapid.publish.messages import DeferredError, OutboxMessage
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.integration.rapid.publish.real_consdb import RealConsDB, find_skip_reason, serve_real_consdb
@@ -118,8 +118,7 @@ def test_the_statistics_of_calibrate_image_have_columns_and_the_quick_look_does_
         for table in ("visit1", "ccdvisit1")
     )
     assert set(TASK_STATISTICS_COLUMNS.values()) == FIELDS_BY_METRIC.keys()
-    assert detector["psf_area"] == METRICS["psf_area_px2"], "both measure it"
-    for column in TASK_STATISTICS_COLUMNS.keys() - {"psf_area"}:
+    for column in TASK_STATISTICS_COLUMNS:
         assert (detector.get(column), visit.get(f"{column}_median")) == (0.25, 0.25), (column, client.notes)
 
 
@@ -153,3 +152,12 @@ def test_an_outdated_number_is_cleared_and_those_of_other_writers_stay(consdb):
         assert math.isnan(row["psf_sigma"])
         assert (row["n_psf_star"], row["sky_bg"]) == (0, pytest.approx(510.0))
         assert "psf_ixx" not in row
+
+
+def test_a_server_with_the_renamed_columns_gets_all_of_them(tmp_path):
+    shapes = {name: 0.5 for name, metric in metric_catalogue().items() if metric.consdb.detector in RENAMED_COLUMNS}
+    with serve_real_consdb(tmp_path / "log", renamed=RENAMED_COLUMNS) as renamed:
+        renamed.register("LSSTCam", DAY * 100_000 + 1, "science", range(205))
+        assert send(renamed, "LSSTCam", 1, **shapes).notes == []
+        row = renamed.rows("LSSTCam", "ccdvisit1_quicklook")[0]
+    assert [row[name] for name in RENAMED_COLUMNS.values()] == 7 * [0.5]
