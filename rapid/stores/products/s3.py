@@ -1,6 +1,6 @@
 """S3: URLs of objects and stores, and products in a bucket.
 
-A store is written ``s3://bucket/prefix?endpoint_url=http://host:9000&profile=NAME&region=NAME`` or
+A store is written ``s3://bucket/prefix?endpoint_url=http://host:9000&profile=NAME&region=NAME&proxy=URL`` or
 ``s3+http://host:9000/bucket/prefix``. A URL without an endpoint uses `S3_ENDPOINT_URL` or boto3's own
 ``AWS_ENDPOINT_URL`` from the environment. One object is written ``s3://bucket/key`` or
 ``s3+http://host:9000/bucket/key``, its key verbatim (no quoting). boto3 finds the credentials (environment,
@@ -48,6 +48,8 @@ class S3Location:
         Prefix or key, without a leading slash.
     endpoint_url
         None to use the endpoint of the environment.
+    proxy
+        The URL of a web proxy for this server alone; None to use that of the environment.
     """
 
     bucket: str
@@ -55,6 +57,7 @@ class S3Location:
     endpoint_url: str | None = None
     region: str | None = None
     profile: str | None = None
+    proxy: str | None = None
 
     def uri(self, key: str) -> str:
         """Return the URI of an object in this bucket; it includes the server, so that it works in any process."""
@@ -109,18 +112,20 @@ def parse_store_url(url: str) -> S3Location:
         raise ConfigurationError("url", CREDENTIALS_IN_URL_MESSAGE)  # in endpoint_url, or a password that contains "?"
     location = parse_object_uri(address)
     options = dict(parse_qsl(query))
-    unknown = options.keys() - {"endpoint_url", "region", "profile"}
+    unknown = options.keys() - {"endpoint_url", "region", "profile", "proxy"}
     if unknown:
-        raise ConfigurationError("url", f"option {min(unknown)!r} is not one of endpoint_url, region, profile")
+        raise ConfigurationError("url", f"option {min(unknown)!r} is not one of endpoint_url, region, profile, proxy")
     endpoint_url = options.get("endpoint_url", location.endpoint_url)
-    if endpoint_url is not None and not endpoint_url.startswith(("http://", "https://")):
-        raise ConfigurationError("url", f"endpoint_url {endpoint_url!r} is not http:// or https://")
+    for name, server in (("endpoint_url", endpoint_url), ("proxy", options.get("proxy"))):
+        if server is not None and not server.startswith(("http://", "https://")):
+            raise ConfigurationError("url", f"{name} {server!r} is not http:// or https://")
     return S3Location(
         bucket=location.bucket,
         path=location.path.strip("/"),
         endpoint_url=endpoint_url,
         region=options.get("region"),
         profile=options.get("profile"),
+        proxy=options.get("proxy"),
     )
 
 
@@ -146,7 +151,7 @@ def _wrap_parser_errors(client: Any) -> None:
 
 
 @lru_cache(maxsize=16)
-def _client(endpoint_url: str | None, region: str | None, profile: str | None, _pid: int) -> Any:
+def _client(endpoint_url: str | None, region: str | None, profile: str | None, proxy: str | None, _pid: int) -> Any:
     session = boto3.session.Session(profile_name=profile, region_name=region or None)
     client = session.client(
         "s3",
@@ -157,6 +162,7 @@ def _client(endpoint_url: str | None, region: str | None, profile: str | None, _
             read_timeout=READ_TIMEOUT_S,
             retries={"mode": "standard", "total_max_attempts": 3},
             max_pool_connections=32,
+            proxies={"http": proxy, "https": proxy} if proxy else None,
             # Ceph and older servers refuse the checksum trailers that newer boto3 sends by default.
             request_checksum_calculation="when_required",
             response_checksum_validation="when_required",
@@ -177,7 +183,7 @@ def client_for(location: S3Location) -> Any:
     """
     try:
         # The process id is part of the key: connections must not be shared across a fork.
-        return _client(location.endpoint_url, location.region, location.profile, os.getpid())
+        return _client(location.endpoint_url, location.region, location.profile, location.proxy, os.getpid())
     except (BotoCoreError, ValueError) as error:
         raise ConfigurationError("url", str(error)) from error
 
