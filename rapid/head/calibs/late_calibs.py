@@ -22,7 +22,8 @@ from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.refused_calibs import read_refused_calibs
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import PipelineRegistry
-from rapid.definitions.pipeline_kinds import JobKind
+from rapid.definitions.pipeline.store import find_pipeline_kind
+from rapid.definitions.pipeline_kinds import JobKind, PipelineKind
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
 from rapid.outside.arrival.inspect_file import read_stat_signature
 from rapid.stores.calibs.chooser import CalibChooser
@@ -179,6 +180,8 @@ def select_earlier_nights(nights: Sequence[tuple[int, int]], day_obs: int) -> li
 
 def is_prompt_sky_batch(key: BatchKey, image_type: str) -> bool:
     """Return whether a batch has the prompt results of a sky image."""
+    if find_pipeline_kind(key.pipeline) is PipelineKind.SUPPLEMENT:
+        return False  # The observatory's tasks take their calibs from its repository.
     return key.run == PROMPT and key.job_kind is JobKind.RAW and is_on_sky(image_type, {})
 
 

@@ -9,9 +9,11 @@ import pytest
 from lsst.daf.butler import DatasetType
 
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig
+from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.gather.visit_pipeline import VisitPipelineStep
+from rapid.head.calibs.late_calibs import is_prompt_sky_batch
 from rapid.judging.verdicts import judge_summary
 from rapid.outside.butler.output import list_output_datasets
 from rapid.stores.products.naming import detector_key
@@ -125,6 +127,8 @@ async def test_a_supplement_has_no_verdict_and_leaves_room_for_a_wavefront(site,
     system.work(frame)
     system.work(frame, "aos_theirs")
     assert judge_summary(make_summary(1, pipeline="theirs"), system.results) is None
+    key = BatchKey(exposure_id=frame.info.exposure_id, pipeline="theirs")
+    assert not is_prompt_sky_batch(key, "science"), "a new calib of ours does not repeat it"
 
     supplements = [asyncio.create_task(system.gather(frame)) for _ in range(3)]
     assert "skipped" in (await next(asyncio.as_completed(supplements)))["visit_pipeline_note"]
