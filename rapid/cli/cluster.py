@@ -323,7 +323,9 @@ def plan(
         str,
         typer.Option("--costs-from", help="Results store with measured costs of jobs; built-in costs by default."),
     ] = "",
-    pipeline: Annotated[str, typer.Option(help="Pipeline to plan for.")] = "quicklook",
+    pipeline: Annotated[
+        str, typer.Option(help="Pipeline to plan for; single_frame is planned beside the quick look.")
+    ] = "quicklook",
     as_json: AsJson = False,
 ) -> None:
     """Print the workers, cores, memory and nodes that a camera needs, and the expected times to the summary.
@@ -331,30 +333,58 @@ def plan(
     Example: rapid cluster plan --camera LSSTCam --cadence 34
 
     The plan comes from simulating a night with measured costs, both with and without the failure of a node. For a
-    camera with corner sensors, it includes their wavefronts and those of a full-array pair.
+    camera with corner sensors, it includes their wavefronts and those of a full-array pair, and it says what the
+    observatory's single-frame pipeline adds.
     """
     from dataclasses import asdict
 
     from rapid.definitions.camera.models import DetectorPurpose
     from rapid.definitions.patterns.pattern import parse_pattern
-    from replay.simulated.cluster_plan import WAVEFRONT_DEADLINE_S, plan_cluster, plan_wavefronts
-    from replay.simulated.job_costs import load_costs, load_wavefront_costs
+    from replay.simulated.cluster_plan import (
+        SINGLE_FRAME,
+        WAVEFRONT_DEADLINE_S,
+        plan_cluster,
+        plan_single_frame,
+        plan_wavefronts,
+    )
+    from replay.simulated.job_costs import load_costs, load_optional_costs
     from replay.simulated.queue_simulation import ClusterLoad, Nodes
 
     camera_definition = Stores(camera).camera
     n_detectors = len(parse_pattern(pattern).detectors(camera_definition))
-    costs = load_costs(pipeline, costs_from, camera_definition)
+    has_single_frame = pipeline == SINGLE_FRAME
+    costs = load_costs("quicklook" if has_single_frame else pipeline, costs_from, camera_definition)
     demand = ClusterLoad(detectors=n_detectors, cadence_s=cadence, arrival_s=arrival)
     nodes = Nodes(cores=node_cores, memory_gb=node_memory, failover_s=failover)
     n_halves = sum(detector.purpose is DetectorPurpose.WAVEFRONT for detector in camera_definition.detectors)
-    cluster_plan = plan_cluster(demand, costs, nodes, latency_s=latency, workers=workers, wavefront_workers=n_halves)
-    wavefronts, wavefront_costs = None, load_wavefront_costs(costs_from, camera_definition)
+
+    frame_costs = load_optional_costs(SINGLE_FRAME, costs_from, camera_definition)
+    frame_workers = plan_single_frame(demand, frame_costs)
+    single_frame = None
+    if n_halves or has_single_frame:
+        n_pods = frame_workers.pods
+        single_frame = {
+            "workers": n_pods,
+            "cores": n_pods * frame_workers.cores,
+            "memory_gb": n_pods * frame_workers.memory_gb,
+        }
+
+    more_roles = (frame_workers,) if has_single_frame else ()
+    cluster_plan = plan_cluster(
+        demand, costs, nodes, latency_s=latency, workers=workers, wavefront_workers=n_halves, more_roles=more_roles
+    )
+    wavefronts, wavefront_costs = None, load_optional_costs("wavefront", costs_from, camera_definition)
     if n_halves:
         whole = demand.model_copy(update={"detectors": len(camera_definition.science_ids)})
         wavefronts = plan_wavefronts(whole, wavefront_costs, nodes, n_halves=n_halves, workers=cluster_plan.workers)
     if as_json:
         print_json(
-            {"costs": costs.model_dump(), **asdict(cluster_plan), "wavefronts": wavefronts and asdict(wavefronts)}
+            {
+                "costs": costs.model_dump(),
+                **asdict(cluster_plan),
+                "wavefronts": wavefronts and asdict(wavefronts),
+                "single_frame": single_frame,
+            }
         )
         return
     normal_latency, latency_after_failure = cluster_plan.latency, cluster_plan.after_node_failure
@@ -386,6 +416,12 @@ def plan(
         print(
             f"full array  a pair takes {wavefronts.pair_s:.0f} s on the workers above; {needed} (--workers) would "
             f"finish within the {WAVEFRONT_DEADLINE_S:g} s of the active optics"
+        )
+    if single_frame:
+        share = "needs, of the above," if has_single_frame else "would add"
+        print(
+            f"pipeline    {SINGLE_FRAME} {share} {single_frame['cores']:.0f} cores and {single_frame['memory_gb']:.0f} GB, "
+            f"at {frame_costs.core_s:.0f} s for each CCD ({frame_costs.source})"
         )
     for line in cluster_plan.advice:
         print(f"advice      {line}")

@@ -36,6 +36,9 @@ WAVEFRONT_WORKER = RoleResources(name="wavefront", pods=1, cores=4.0, memory_gb=
 WAVEFRONT_DEADLINE_S = 60.0
 """Time within which wavefronts must be fitted [s]. The active optics gives up after 75 s."""
 
+SINGLE_FRAME = "single_frame"
+"""The name of the chart's pipeline with the observatory's single-frame processing."""
+
 WORKER_PARENT_GB = 0.2
 """Memory of a worker without its payload processes [GB]."""
 
@@ -106,6 +109,17 @@ def plan_wavefronts(
     )
 
 
+def plan_single_frame(demand: ClusterLoad, costs: JobCosts) -> RoleResources:
+    """Return the workers with which the single-frame pipeline keeps up. Each is pinned to one detector, for its calibs."""
+    per_detector = math.ceil(_compute_mean_job_s(costs) / demand.cadence_s)
+    memory_gb = costs.memory_gb + WORKER_PARENT_GB
+    return RoleResources(name=SINGLE_FRAME, pods=per_detector * demand.detectors, cores=1.0, memory_gb=memory_gb)
+
+
+def _compute_mean_job_s(costs: JobCosts) -> float:
+    return costs.core_s * math.exp(costs.spread**2 / 2) + costs.fixed_s
+
+
 def plan_cluster(
     demand: ClusterLoad,
     costs: JobCosts,
@@ -114,6 +128,7 @@ def plan_cluster(
     latency_s: float | None = None,
     workers: int | None = None,
     wavefront_workers: int = 0,
+    more_roles: tuple[RoleResources, ...] = (),
     seed: int = 1,
 ) -> ClusterPlan:
     """Return the smallest sufficient number of workers, or the plan for a given number.
@@ -126,6 +141,8 @@ def plan_cluster(
         Use this number of workers instead of the smallest sufficient one.
     wavefront_workers
         Number of workers for the corner sensors, which need room on the nodes too.
+    more_roles
+        Further pods that need room.
 
     Raises
     ------
@@ -147,12 +164,13 @@ def plan_cluster(
         advice.append(f"{workers - demand.detectors} more workers than detectors; the extra workers are idle")
     worker_gb = costs.memory_gb * (1 + demand.spare_processes) + WORKER_PARENT_GB
     roles = (*ROLES, WAVEFRONT_WORKER.model_copy(update={"pods": wavefront_workers})) if wavefront_workers else ROLES
+    roles += more_roles
     cores = workers + sum(role.pods * role.cores for role in roles)
     memory_gb = workers * worker_gb + sum(role.pods * role.memory_gb for role in roles)
     n_nodes = _count_nodes(nodes, workers, worker_gb, cores=cores, memory_gb=memory_gb)
     n_lost_workers = math.ceil(workers / n_nodes)
     latency = simulate_latency(demand, costs, workers, seed=seed)
-    load = demand.detectors * (costs.core_s * math.exp(costs.spread**2 / 2) + costs.fixed_s) / demand.cadence_s
+    load = demand.detectors * _compute_mean_job_s(costs) / demand.cadence_s
     advice += _advise_on_overload(demand, latency, load, workers)
     if n_nodes == 1:
         advice.append(

@@ -57,6 +57,8 @@ BUILT_IN_COSTS = {
     # 11 s for the summit's ISR (bench/bench_stack.py), and 1.4 s for each raw with our own fit
     # (bench/bench_active_optics.py). The fit of ts_wep has not been measured.
     "wavefront": JobCosts(core_s=12.4, memory_gb=5.0, source="the summit's ISR and our fit"),
+    # The memory is the request of the present system's workers.
+    "single_frame": JobCosts(core_s=62.0, memory_gb=4.0, source="bench/bench_stack.py, with all outputs written"),
 }
 """The costs on the machine of the manual's benchmarks; other machines differ."""
 
@@ -108,12 +110,12 @@ def load_costs(pipeline: str, results_url: str, camera: Camera) -> JobCosts:
     )
 
 
-def load_wavefront_costs(results_url: str, camera: Camera) -> JobCosts:
-    """Return the costs of the pipeline ``wavefront``: those in a results store if it has any, or else the built-in ones."""
+def load_optional_costs(pipeline: str, results_url: str, camera: Camera) -> JobCosts:
+    """Return the costs of a pipeline that may not have run: those in a results store, or else the built-in ones."""
     try:
-        return load_costs("wavefront", results_url, camera)
+        return load_costs(pipeline, results_url, camera)
     except ConfigurationError:
-        return BUILT_IN_COSTS["wavefront"]
+        return BUILT_IN_COSTS[pipeline]
 
 
 def measure_gather_s(summaries: Iterable[ExposureSummary], results: Iterable[DetectorResult]) -> float | None:

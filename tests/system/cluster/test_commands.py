@@ -4,10 +4,12 @@ import json
 import re
 
 import pytest
+import yaml
 from typer.testing import CliRunner
 
 from rapid.cli.cluster import cluster_app
 from rapid.errors import RapidError
+from tests.support.paths import ROOT
 
 
 def plan(*arguments: str) -> tuple[int, str]:
@@ -52,3 +54,12 @@ def test_the_plan_of_a_camera_with_corner_sensors_includes_its_wavefronts():
     assert wavefronts["corners_s"] < wavefronts["corners_after_loss_s"] < 60.0 < wavefronts["pair_s"]
     _, output = plan("--camera", "LSSTCam", "--workers", str(wavefronts["pair_workers"]))
     assert int(re.search(r"a pair takes (\d+) s", output)[1]) <= 60
+
+
+def test_the_plan_gives_the_single_frame_pipeline_the_cores_that_the_chart_has_for_it():
+    workers = yaml.safe_load((ROOT / "k8s/chart/values-summit.yaml").read_text())["singleFrame"]["workers"]
+    _, output = plan("--camera", "LSSTCam", "--workers", "27")
+    assert f"single_frame would add {workers['replicas']} cores" in output
+
+    slower = json.loads(plan("--camera", "LSSTComCam", "--pipeline", "single_frame", "--cadence", "100", "--json")[1])
+    assert slower["pods"]["single_frame"] == slower["single_frame"]["cores"] == 9 < slower["cores"]
