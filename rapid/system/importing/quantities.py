@@ -19,6 +19,7 @@ from rapid.definitions.exposure.identifier_parsing import parse_day, parse_expos
 from rapid.definitions.exposure.times import tai_offset_s
 from rapid.definitions.metrics import metric_catalogue, metric_table
 from rapid.errors import ConfigurationError
+from rapid.publish.consdb_conventions import RENAMED_COLUMNS
 from rapid.publish.consdb_rows import ZERO_POINTS_PER_SECOND, load_columns
 from rapid.system.importing.account import RowAccount
 from rapid.system.importing.files import TIME_SCALE, Table
@@ -252,6 +253,7 @@ def list_quantities() -> dict[str, Quantity]:
     columns = {
         **{f"{column}_median": metric for column, metric in consdb.visit.items()},
         **consdb.detector,
+        **{RENAMED_COLUMNS.get(column, column): metric for column, metric in consdb.detector.items()},
         **consdb.whole,
         **consdb.whole_exposure,
     }
