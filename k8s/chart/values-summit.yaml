@@ -12,6 +12,8 @@ settings:
   RAPID_OLDEST_NIGHT: current
   RAPID_PRODUCTS_URL: s3://rubin-rapid-products/LSSTCam
   RAPID_PUBLISH_RUBINTV: s3://rubintv?endpoint_url=https://s3.rubintv.cp.lsst.org&profile=summit-data-summit
+  # RubinTV at the USDF, through the present system's proxy (uploaders.py of lsst-so/rubintv_production, 3d256ff2).
+  # RAPID_PUBLISH_RUBINTV_COPY: s3://rubin-rubintv-data-summit?endpoint_url=https://sdfembs3.sdf.slac.stanford.edu&profile=rubin-rubintv-data-summit-embargo&proxy=http://squid-service.rapid-analysis:3128
   RAPID_PUBLISH_CONSDB: http://consdb-pq.consdb:8080/consdb
   RAPID_PUBLISH_AOS: LSSTCam
   RAPID_PUBLISH_POINTING: /pointing

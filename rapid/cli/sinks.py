@@ -27,6 +27,8 @@ sinks_app = CommandGroup("Show the outbox: results that wait for delivery to oth
 RUBINTV = "rubintv"
 """The only sink that the results store does not track, because other programs may change its bucket."""
 
+BUCKETS = (RUBINTV, "rubintv_copy")
+
 
 def _open_stores(data: DataFolderOption = None) -> Stores:
     return Stores(None, data=data)
@@ -46,38 +48,39 @@ def _read_role_status(stores: Stores) -> PublishStatus | None:
     except StoreError as error:
         print_note(f"the state of {RUBINTV} is unknown: {error.message}")
         return None
-    if settings.publish_rubintv and not _find_bucket(role_status):
+    if settings.publish_rubintv and not _list_buckets(role_status):
         print_note(f"the state of {RUBINTV} is unknown: no publish role reports on it")
     return role_status
 
 
-def _find_bucket(role_status: PublishStatus | None) -> DestinationStatus | None:
-    return next((entry for entry in role_status.destinations if entry.name == RUBINTV), None) if role_status else None
+def _list_buckets(role_status: PublishStatus | None, sink: str = "") -> list[DestinationStatus]:
+    """Return the states of RubinTV's bucket and of its copy, or of the one that is named."""
+    destinations = role_status.destinations if role_status else ()
+    return [entry for entry in destinations if entry.name in BUCKETS and sink in {"", entry.name}]
 
 
 def _list_rubintv_totals(role_status: PublishStatus | None) -> Iterator[dict[str, Any]]:
-    """Yield RubinTV's row of `status`, if its state is known."""
-    if role_status is None or (bucket := _find_bucket(role_status)) is None:
+    """Yield RubinTV's rows of `status`, if its state is known."""
+    if role_status is None:
         return
-    oldest = datetime.fromtimestamp(role_status.at_ms / 1000, UTC) - timedelta(seconds=bucket.oldest_s)
-    yield {
-        "sink": RUBINTV,
-        "camera": role_status.camera,
-        "n_waiting": bucket.n_waiting,
-        "oldest": oldest.isoformat(timespec="seconds") if bucket.n_waiting else None,
-        "n_dead": bucket.n_dead,
-        "n_sent": bucket.n_sent,
-    }
+    for bucket in _list_buckets(role_status):
+        oldest = datetime.fromtimestamp(role_status.at_ms / 1000, UTC) - timedelta(seconds=bucket.oldest_s)
+        yield {
+            "sink": bucket.name,
+            "camera": role_status.camera,
+            "n_waiting": bucket.n_waiting,
+            "oldest": oldest.isoformat(timespec="seconds") if bucket.n_waiting else None,
+            "n_dead": bucket.n_dead,
+            "n_sent": bucket.n_sent,
+        }
 
 
-def _list_rubintv_failures(role_status: PublishStatus | None, *, limit: int) -> Iterator[dict[str, Any]]:
-    """Yield RubinTV's rows of `list_failed`, newest first."""
-    if (bucket := _find_bucket(role_status)) is None:
-        return
+def _list_rubintv_failures(bucket: DestinationStatus, *, limit: int) -> Iterator[dict[str, Any]]:
+    """Yield a bucket's rows of `list_failed`, newest first."""
     for message in sorted(bucket.dead, key=lambda message: message.at, reverse=True)[:limit]:
         died_at = message.at.isoformat(timespec="seconds")
         yield {
-            "sink": RUBINTV,
+            "sink": bucket.name,
             "what": message.key,
             "died_at": died_at,
             "why": message.error,
@@ -93,7 +96,7 @@ def _list_destinations(deliveries: DeliveryLedger, sink: str = "") -> list[tuple
     """
     destinations = [(destination[0].partition(" ")[0], destination) for destination in deliveries.list_destinations()]
     selected = [(name, destination) for name, destination in destinations if sink in {"", name}]
-    if sink not in {"", RUBINTV} and not selected:
+    if sink not in {"", *BUCKETS} and not selected:
         names = ", ".join(sorted({name for name, _ in destinations})) or "none"
         raise ConfigurationError("sink", f"nothing was sent to {sink[:60]!r} (known: {names})")
     return selected
@@ -169,8 +172,9 @@ def list_failed(
         for name, destination in _list_destinations(deliveries, sink)
         for failure in deliveries.list_rejected(*destination, limit=limit)
     ]
-    if sink in {"", RUBINTV}:
-        rows += _list_rubintv_failures(_read_role_status(stores), limit=limit)
+    if sink in {"", *BUCKETS}:
+        for bucket in _list_buckets(_read_role_status(stores), sink):
+            rows += _list_rubintv_failures(bucket, limit=limit)
 
     def format_row(row: dict[str, Any]) -> str:
         return f"{row['died_at']}  {row['sink']:10} {one_line(row['what'])}: {one_line(row['why'])}"
@@ -188,7 +192,7 @@ def retry(
 
     Example: rapid sinks retry influx
     """
-    if sink == RUBINTV:
+    if sink in BUCKETS:
         raise ConfigurationError(
             "sink", f"{RUBINTV} is compared with its bucket instead: run rapid publish --night DAY"
         )

@@ -181,6 +181,9 @@ class Outbox:
         self.on_change: Callable[[], None] = lambda: None
         """Called when the destination goes down or comes back, and for every dead letter."""
 
+        self.on_delivered: Callable[[OutboxMessage], None] = lambda _message: None
+        """Called with each message once the destination has it, even if it already had it."""
+
     # Queueing
 
     def record_checksums(self, checksums: dict[str, str]) -> None:
@@ -359,6 +362,7 @@ class Outbox:
             for key in message.obsolete:
                 await in_thread(self._destination.remove, key)
             message.on_sent()
+            self.on_delivered(message)
         except Exception as error:  # noqa: BLE001 - any error concerns only this message, which is retried or fails
             self._record_failure(entry, error, is_destination_error=is_built)
             return

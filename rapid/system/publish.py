@@ -24,6 +24,7 @@ from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
 from rapid.publish.pointing_offsets import PointingOffsetFiles
 from rapid.publish.role import LEASE_S, Publisher
+from rapid.publish.rubintv.bucket_copy import BucketCopy
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.publisher import BucketDestination, RubinTVPublisher
 from rapid.stores.products.store import open_products
@@ -94,6 +95,7 @@ def _make_rubintv(
         outbox,
         witness=witness,
         links=links,
+        rubintv_version=settings.publish_rubintv_version,
     )
     return publisher, outbox
 
@@ -114,6 +116,14 @@ def _make_destinations(settings: RoleSettings, camera: Camera, results: ResultsS
     yield from map(MetricDestination, open_sinks(settings).values())
     if settings.has_duty(Duty.METRICS):
         yield from (load_entry(DESTINATIONS, name)() for name in list_entry_points(DESTINATIONS))
+
+
+def _make_bucket_copies(settings: RoleSettings, first_outbox: Outbox | None, **outbox: Any) -> list[BucketCopy]:
+    """Return the copy of RubinTV's bucket in a list, if both buckets are set."""
+    if first_outbox is None or not settings.publish_rubintv_copy:
+        return []
+    first, second = open_products(settings.publish_rubintv), open_products(settings.publish_rubintv_copy)
+    return [BucketCopy(first_outbox, first, second, max_age_s=settings.publish_max_age_s, **outbox)]
 
 
 def _make_consdb(settings: RoleSettings, camera: Camera) -> ResultsDestination:
@@ -292,6 +302,7 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
             *(deliver(destination, **_make_max_age_options(settings)) for destination in destinations),
             *map(deliver, make_mount_motion(settings, job_queue, results, camera=camera.name)),
         ]
+        copies = _make_bucket_copies(settings, outbox, metrics=metrics, may_send=leadership.is_held)
         alert_senders = make_alert_senders(settings, results, camera=camera.name, may_send=leadership.is_held)
         alert_senders = alert_senders if settings.has_duty(Duty.ALERTS) else []
         publisher = Publisher(
@@ -301,7 +312,7 @@ async def run_publish(settings: RoleSettings, stop: asyncio.Event | None = None)
             camera=camera.name,
             rubintv=rubintv,
             outbox=outbox,
-            sinks=(*deliveries, *alert_senders),
+            sinks=(*deliveries, *copies, *alert_senders),
             n_nights=settings.publish_nights,
             report_s=settings.publish_report_interval_s,
             cluster_s=1.0 if settings.publish_cluster and rubintv is not None else None,
@@ -354,17 +365,20 @@ async def publish_nights(
         if not senders:
             raise ConfigurationError("publish_rubintv", "no bucket is set: give --rubintv")
         stop = asyncio.Event()
-        send_tasks = [asyncio.create_task(outbox.run(stop)) for outbox, _ in senders]
+        copies = _make_bucket_copies(settings, bucket_outbox)
+        queues: list[Outbox | BucketCopy] = [*(outbox for outbox, _ in senders), *copies]
+        send_tasks = [asyncio.create_task(queue.run(stop)) for queue in queues]
         n_exposures = {}
         try:
             for day_obs in days:
                 for _, offer in senders:
                     n_exposures[str(day_obs)] = len({summary.exposure for summary in await offer(day_obs=day_obs)})
                 await asyncio.gather(*(outbox.drain(timeout_s) for outbox, _ in senders))
+            await asyncio.gather(*(copy.drain(timeout_s) for copy in copies))
         finally:
             stop.set()
             await asyncio.gather(*send_tasks)
-        return {"nights": n_exposures, **_summarise_outboxes([outbox for outbox, _ in senders])}
+        return {"nights": n_exposures, **_summarise_outboxes(queues)}
     finally:
         results.close()
 
@@ -381,7 +395,7 @@ async def _offer_night_to_rubintv(
     return summaries
 
 
-def _summarise_outboxes(outboxes: list[Outbox]) -> dict[str, object]:
+def _summarise_outboxes(outboxes: list[Outbox | BucketCopy]) -> dict[str, object]:
     """Return the total numbers of sent, waiting and failed (``n_dead``) messages, and the errors."""
     statuses = [outbox.status for outbox in outboxes]
     return {

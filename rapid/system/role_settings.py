@@ -258,6 +258,12 @@ class RoleSettings(Settings, DisplayOptions):
     publish_rubintv: str = Field(
         default="", description="Bucket that RubinTV reads: s3://bucket?endpoint_url=URL, or a folder; none if empty."
     )
+    publish_rubintv_copy: str = Field(
+        default="", description="Second bucket, which gets a copy of all that goes to `publish_rubintv`; none if empty."
+    )
+    publish_rubintv_version: int = Field(
+        default=2, ge=2, le=3, description="Major version of RubinTV, 2 or 3, which selects the night report's format."
+    )
     publish_channels: Path | None = Field(
         default=None,
         description="YAML file with the site's RubinTV channels and columns. It replaces the packaged one.",

@@ -5,6 +5,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime
+from typing import Any
 
 from payloads.focal_plane.time_series_plot import plot_time_series
 from payloads.night.efficiency import compute_efficiency
@@ -19,18 +20,30 @@ MAX_LISTED_EXPOSURES = 40
 """Maximum number of exposures with missing detectors that the report lists."""
 
 
-def report_texts(night: Night, *, camera: Camera, day_obs: int, links: Mapping[str, str]) -> dict[str, str]:
-    """Return the texts of a night's report.
+def report_texts(
+    night: Night, *, camera: Camera, day_obs: int, links: Mapping[str, str], rubintv_version: int = 2
+) -> Any:
+    """Return the texts and links of a night's report, for a major version of RubinTV.
 
-    RubinTV shows entries that start with ``text_`` in its tab "Efficiency", and all others as links.
+    Version 2 takes a mapping. It shows entries that start with ``text_`` in its tab "Efficiency", and all others as links.
+    Version 3 takes a list of items (``data/nrtext.py`` of lsst-ts/rubintv-v3, 07f30159). No form gives links in both.
     """
-    texts = {
-        "text_010_night": _describe_night(night, camera=camera, day_obs=day_obs),
-        "text_020_quality": _describe_quality(night),
-        "text_030_processing": _describe_processing(night),
-    }
-    # An empty line separates them on the page.
-    return {name: f"{text}\n" for name, text in texts.items() if text} | dict(links)
+    sections = [
+        ("text_010_night", "The night", _describe_night(night, camera=camera, day_obs=day_obs)),
+        ("text_020_quality", "Image quality", _describe_quality(night)),
+        ("text_030_processing", "Processing", _describe_processing(night)),
+    ]
+    if rubintv_version == 2:
+        # An empty line separates them on the page.
+        return {key: f"{text}\n" for key, _, text in sections if text} | dict(links)
+
+    items: list[dict[str, Any]] = [
+        {"type": "multiline", "title": title, "content": text} for _, title, text in sections if text
+    ]
+    if links:
+        content = [{"text": title, "url": url} for title, url in links.items()]
+        items.append({"type": "links", "title": "Links", "content": content})
+    return items
 
 
 def _describe_night(night: Night, *, camera: Camera, day_obs: int) -> str:

@@ -119,6 +119,8 @@ class RubinTVPublisher:
         Returns the id of the witness detector, the one detector that RubinTV shows in detail. It must not block.
     links
         Links in the night report: address by title.
+    rubintv_version
+        The major version of the RubinTV that shows the night report.
     """
 
     def __init__(
@@ -132,6 +134,7 @@ class RubinTVPublisher:
         *,
         witness: Callable[[], int] | None = None,
         links: Mapping[str, str] | None = None,
+        rubintv_version: int = 2,
     ) -> None:
         self.catalogue = catalogue
         self.camera = camera
@@ -142,6 +145,7 @@ class RubinTVPublisher:
         self._outbox = outbox
         self._get_witness_detector = witness or (lambda: camera.witness_detector)
         self._links = dict(links or {})
+        self._rubintv_version = rubintv_version
         self.on_published: Callable[[float], None] = lambda _seconds: None
         """Called with the time from an exposure's first summary to its row in the bucket [s]."""
 
@@ -376,7 +380,14 @@ class RubinTVPublisher:
 
     def _make_report_texts(self, night: PublishedNight) -> bytes:
         links = {title: url.replace("{day_obs}", str(night.day_obs)) for title, url in self._links.items()}
-        return dump(report_texts(night.summarise(), camera=self.camera, day_obs=night.day_obs, links=links))
+        texts = report_texts(
+            night.summarise(),
+            camera=self.camera,
+            day_obs=night.day_obs,
+            links=links,
+            rubintv_version=self._rubintv_version,
+        )
+        return dump(texts)
 
     def _draw_figure(self, figure: NightFigure, night: PublishedNight) -> bytes:
         return draw_figure(figure, night.summarise(), camera=self.camera.name, day_obs=night.day_obs)
