@@ -71,7 +71,7 @@ test-long: install ## All tests that `make test` leaves out (ARGS=--share=3 runs
 	@$(RUN_TESTS) --long $(ARGS)
 
 stack-test: $(if $(TS_WEP_CHECKOUT),install) ## The proofs beside LSST's Science Pipelines, whose environment is made once a machine (11 GB in /opt/stack)
-	@tests/stack/python -m pytest -c tests/stack/pytest.ini --rootdir=. tests/stack/checks.py tests/stack/wavefront_checks.py $(ARGS)
+	@tests/stack/python -m pytest -c tests/stack/pytest.ini --rootdir=. tests/stack/*checks.py $(ARGS)
 
 edges: install ## The main job and the unit tests with the lowest allowed versions, and on conda-forge's newest Python (ARGS=--quick)
 	@$(BIN)/python -m tests.edges $(ARGS)

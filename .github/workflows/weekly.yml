@@ -24,7 +24,7 @@ jobs:
             arguments: --selection=full-size -ptests.support.no_skips
           - target: neighbours
           - target: stack-test
-            arguments: -ptests.support.no_skips --deselect=tests/stack/wavefront_checks.py
+            arguments: -ptests.support.no_skips --deselect=tests/stack/wavefront_checks.py --deselect=tests/stack/latiss_checks.py --deselect=tests/stack/single_frame_checks.py::test_consdb
           - target: cluster-test
             arguments: -ptests.support.no_skips
     steps:

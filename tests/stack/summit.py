@@ -10,7 +10,7 @@ from lsst.afw.table import SimpleCatalog
 from lsst.daf.butler import Butler, DatasetType, Timespan
 from lsst.daf.butler.cli.butler import cli
 from lsst.daf.butler.cli.utils import LogCliRunner
-from lsst.ip.isr import CrosstalkCalib, Defects, Linearizer, PhotonTransferCurveDataset
+from lsst.ip.isr import CrosstalkCalib, Defects, DeferredChargeCalib, Linearizer, PhotonTransferCurveDataset, SerialTrap
 from lsst.meas.algorithms.convertReferenceCatalog import _makeSchema, addRefCatMetadata
 from lsst.obs.lsst import LsstCam
 
@@ -96,6 +96,23 @@ def certify_calibs(butler: Butler, ccd: Detector) -> None:
     certify("linearizer", "Linearizer", linearizer, detector=ccd.id)
     certify("crosstalk", "CrosstalkCalib", crosstalk, detector=ccd.id)
     certify("defects", "Defects", Defects(), detector=ccd.id)
+    certify("cti", "IsrCalib", make_charge_transfer(detector, names), detector=ccd.id)
+
+
+def make_charge_transfer(detector, amp_names: list[str]) -> DeferredChargeCalib:
+    """Return the calib of a CCD without deferred charge."""
+    calib = DeferredChargeCalib()
+    for name in amp_names:
+        calib.driftScale[name] = calib.globalCti[name] = 0.0
+        calib.decayTime[name] = 1.0
+        calib.serialTraps[name] = SerialTrap(0.0, 0.4, 1, "linear", [0.0])
+        for curve in (calib.signals, calib.serialEper, calib.parallelEper):
+            curve[name] = np.zeros(2)
+        for direction in ("serial", "parallel"):
+            getattr(calib, f"{direction}CtiTurnoff")[name] = 1e5
+            getattr(calib, f"{direction}CtiTurnoffSamplingErr")[name] = 1.0
+    calib.updateMetadata(detector=detector)
+    return calib
 
 
 def put_intrinsic_zernikes(butler: Butler, field_angles_deg: dict[int, float]) -> str:

@@ -105,6 +105,19 @@ def display(system) -> Iterator[httpx.Client]:
         yield web
 
 
+@pytest.fixture(scope="module")
+def shadow_display(system, tmp_path_factory) -> Iterator[httpx.Client]:
+    """Another installation on the same raws and repository, in shadow mode."""
+    shadow = Installation(system.folder)
+    shadow.environment = system.environment | {
+        "RAPID_SHADOW": "true",
+        "RAPID_DATA": str(tmp_path_factory.mktemp("shadow")),
+    }
+    shadow.environment.pop("RAPID_REDIS_URL", None)
+    with shadow.running("--wavefront-workers", "0") as url, httpx.Client(base_url=url, timeout=WAIT_S) as web:
+        yield web
+
+
 def summary_of(display: httpx.Client, exposure: int) -> ExposureSummary:
     """Wait for the last summary of an exposure; earlier ones may be partial."""
     for _ in range(int(WAIT_S)):
@@ -184,3 +197,12 @@ def test_the_second_exposure_of_a_pair_has_its_wavefront(system, display) -> Non
     assert display.get(f"products/{summary.products['aggregateAOSVisitTableAvg']}").json()["detector"] == ["R22_S11"]
     zernikes_um, _ = read_as_mtaos(str(system.folder / "repo"), CHAIN, EXTRA)
     assert [zernikes_um[94][j] for j in (6, 7, 8)] == pytest.approx(measured_um, abs=0.005)
+
+
+@pytest.mark.parametrize("exposure", [CORNER, EXTRA])
+def test_shadow_mode_gives_the_same_zernikes_and_plots(display, shadow_display, exposure) -> None:
+    live, shadow = summary_of(display, exposure), summary_of(shadow_display, exposure)
+    assert shadow.metrics.get("visit_pipeline_note") is None
+    for name in (f"wavefront_z{j}_um" for j in range(4, 12)):
+        assert shadow.metrics[name] == pytest.approx(live.metrics[name], abs=0.001)
+    assert {DETECTORS_PRODUCT, *(name for name in live.products if not name.islower())} <= shadow.products.keys()
