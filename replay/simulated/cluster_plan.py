@@ -163,8 +163,9 @@ def plan_cluster(
     elif workers > demand.detectors:
         advice.append(f"{workers - demand.detectors} more workers than detectors; the extra workers are idle")
     worker_gb = costs.memory_gb * (1 + demand.spare_processes) + WORKER_PARENT_GB
-    roles = (*ROLES, WAVEFRONT_WORKER.model_copy(update={"pods": wavefront_workers})) if wavefront_workers else ROLES
-    roles += more_roles
+    roles = [*ROLES, *more_roles]
+    if wavefront_workers:
+        roles.append(WAVEFRONT_WORKER.model_copy(update={"pods": wavefront_workers}))
     cores = workers + sum(role.pods * role.cores for role in roles)
     memory_gb = workers * worker_gb + sum(role.pods * role.memory_gb for role in roles)
     n_nodes = _count_nodes(nodes, workers, worker_gb, cores=cores, memory_gb=memory_gb)
