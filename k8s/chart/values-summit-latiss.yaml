@@ -28,6 +28,8 @@ settings:
   AWS_REQUEST_CHECKSUM_CALCULATION: WHEN_REQUIRED
   LSST_RESOURCES_S3_PROFILE_butler: https://s3-butler.cp.lsst.org
   DAF_BUTLER_REPOSITORY_INDEX: /project/data-repos.yaml
+  # By default, the Butler keeps four downloaded images in /tmp. That exceeds its limit, and the pod would be evicted.
+  DAF_BUTLER_CACHE_EXPIRATION_MODE: size=50000000
   PGCONNECT_TIMEOUT: "10"
   USER: rapid # The image has no entry for this user id.
 
