@@ -12,6 +12,8 @@ settings:
   RAPID_OLDEST_NIGHT: current
   RAPID_PRODUCTS_URL: s3://rubin-rapid-products/LSSTCam
   RAPID_PUBLISH_RUBINTV: s3://rubintv?endpoint_url=https://s3.rubintv.cp.lsst.org&profile=summit-data-summit
+  # RubinTV at the USDF, through the present system's proxy (uploaders.py of lsst-so/rubintv_production, 3d256ff2).
+  # RAPID_PUBLISH_RUBINTV_COPY: s3://rubin-rubintv-data-summit?endpoint_url=https://sdfembs3.sdf.slac.stanford.edu&profile=rubin-rubintv-data-summit-embargo&proxy=http://squid-service.rapid-analysis:3128
   RAPID_PUBLISH_CONSDB: http://consdb-pq.consdb:8080/consdb
   RAPID_PUBLISH_AOS: LSSTCam
   RAPID_PUBLISH_POINTING: /pointing
@@ -24,11 +26,14 @@ settings:
   # The present system's visit workers have 10 GB. A gather's limit leaves 4 GiB beside this for the verdicts.
   RAPID_VISIT_MEMORY_MB: "12000"
   # RAPID_KEEP_BUTLER_OUTPUTS_DAYS: "14" # As the present system does, this removes our post_isr_image.
+  RAPID_KEEP_SHADOW_OUTPUTS_DAYS: "1" # It is set, so that the last ones also expire after the takeover.
   AWS_ENDPOINT_URL: https://s3-butler.cp.lsst.org
   AWS_PROFILE: butler
   AWS_REQUEST_CHECKSUM_CALCULATION: WHEN_REQUIRED
   LSST_RESOURCES_S3_PROFILE_butler: https://s3-butler.cp.lsst.org
   DAF_BUTLER_REPOSITORY_INDEX: /project/data-repos.yaml
+  # By default, the Butler keeps four downloaded images in /tmp. That exceeds its limit, and the pod would be evicted.
+  DAF_BUTLER_CACHE_EXPIRATION_MODE: size=50000000
   PGCONNECT_TIMEOUT: "10"
   USER: rapid # The image has no entry for this user id.
 
@@ -141,6 +146,44 @@ workers:
   backlog:
     replicas: null
     resources: {requests: {memory: 4Gi}, limits: {memory: 8Gi}}
+
+singleFrame:
+  enabled: false
+  # The steps are those of the present system (lsst-so/rubintv_production, 3d256ff2). It keeps all their outputs, but
+  # a worker holds a connection of the pooler while it writes.
+  pipeline: |
+    pipelines:
+      - name: single_frame
+        version: "1"
+        description: The observatory's single-frame processing, for its zero points, PSF models and images.
+        pool: single_frame
+        time_limit_s: 600
+        steps:
+          - payload: butler_pipeline
+            config:
+              repository: LSSTCam
+              collections: [LSSTCam/defaults]
+              output_chain: LSSTCam/runs/quickLook
+              pipeline: $DRP_PIPE_DIR/pipelines/LSSTCam/quickLook.yaml#step1a-single-visit-detectors
+              visit_pipeline: $DRP_PIPE_DIR/pipelines/LSSTCam/quickLook.yaml#step1b-single-visit-visits
+              keep: [preliminary_visit_image, single_visit_star_footprints]
+              outputs: []
+    rules:
+      - {pipeline: single_frame, beside: true, purposes: [SCIENCE], image_types: [science, acq, engtest, focus]}
+  workers:
+    # A CCD takes longer than a visit, so two workers take turns on each. The present system has 410.
+    replicas: 378
+    shares: 189
+    pools: [single_frame]
+    pinned: true
+    maxUnavailable: 25%
+    resources:
+      requests: {cpu: "1", memory: 4Gi, ephemeral-storage: 200Mi}
+      limits: {cpu: "2", memory: 8Gi, ephemeral-storage: 2Gi}
+  settings:
+    RAPID_KEEP_BUTLER_OUTPUTS_DAYS: "14"
+    RAPID_EXPIRING_DATASET_TYPES: post_isr_image,preliminary_visit_*,single_visit_*,consolidateVisitSummary_*
+  quota: {requests.cpu: "748", requests.memory: 2642Gi}
 
 autoscaler: elastic
 scalingPolicies:

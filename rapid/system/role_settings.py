@@ -81,6 +81,13 @@ class RoleSettings(Settings, DisplayOptions):
         le=36_500,
         description="Days after which our Butler datasets of the `expiring_dataset_types` are deleted; never if unset.",
     )
+    keep_shadow_outputs_days: int | None = Field(
+        default=None,
+        ge=0,
+        le=36_500,
+        description="Days after which the datasets that pipelines store as products in shadow mode are deleted. If "
+        "unset, it is 1 in shadow mode, and otherwise they stay.",
+    )
     expiring_dataset_types: str = Field(
         default="post_isr_image",
         pattern=r"^[\w*, ]*$",
@@ -254,6 +261,12 @@ class RoleSettings(Settings, DisplayOptions):
     )
     publish_rubintv: str = Field(
         default="", description="Bucket that RubinTV reads: s3://bucket?endpoint_url=URL, or a folder; none if empty."
+    )
+    publish_rubintv_copy: str = Field(
+        default="", description="Second bucket, which gets a copy of all that goes to `publish_rubintv`; none if empty."
+    )
+    publish_rubintv_version: int = Field(
+        default=2, ge=2, le=3, description="Major version of RubinTV, 2 or 3, which selects the night report's format."
     )
     publish_channels: Path | None = Field(
         default=None,
