@@ -4,6 +4,7 @@ import math
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from payloads.astrometry.catalogue import separation_deg
 from payloads.measured import as_finite_float
 from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, SummaryLike
@@ -14,6 +15,7 @@ from payloads.verdict.features.units import find_factors
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.sky_model import predict_extinction_mag
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.models import ImageType
 
 RATE = "spectrum_rate_e_per_s"
 MIN_RELATIVE_ERROR = 0.02
@@ -121,7 +123,8 @@ def _compare_with_target(
     dimming = Estimate(value=2.5 * math.log10(brightest_rate / rate.value), error=1.086 * rate.error / rate.value)
     offset_arcsec = setup.pixel_arcsec * min(spectrum.measure_distance_px(earlier) for _, earlier, _ in candidates)
     is_displaced = offset_arcsec > MAX_ACQUISITION_ERROR_ARCSEC
-    if is_displaced and dimming.value > MIN_OTHER_STAR_MAG + _predict_dimming_mag(setup, reference):
+    is_unexpected = is_displaced and not _is_move_expected(features, [one.features for *_, one in candidates])
+    if is_unexpected and dimming.value > MIN_OTHER_STAR_MAG + _predict_dimming_mag(setup, reference):
         return {
             "sources": Sources(n_sources=1, n_stars=1, is_recognised=False, pointing_offset_arcsec=offset_arcsec),
             "no_photometry_reason": "the spectrum is not that of the target",
@@ -132,6 +135,25 @@ def _compare_with_target(
         "photometry": tie_to_reference(dimming, reference, setup, features.psf),
         "no_photometry_reason": "it is the clearest spectrum of this target so far",
     }
+
+
+def _is_move_expected(features: Features, earlier: Sequence[Features]) -> bool:
+    """Return whether the headers explain a spectrum's new place. An acquisition shows it where the slew has left it."""
+    if features.setup.image_type == ImageType.ACQ or all(one.setup.image_type == ImageType.ACQ for one in earlier):
+        return True
+    return any(_has_moved_with_pointing(features, one) for one in earlier)
+
+
+def _has_moved_with_pointing(features: Features, earlier: Features) -> bool:
+    setup, other = features.setup, earlier.setup
+    if features.spectrum is None or earlier.spectrum is None:
+        return False
+    if setup.ra_deg is None or setup.dec_deg is None or other.ra_deg is None or other.dec_deg is None:
+        return False
+
+    commanded_arcsec = 3600.0 * float(separation_deg(setup.ra_deg, setup.dec_deg, other.ra_deg, other.dec_deg))
+    measured_arcsec = setup.pixel_arcsec * features.spectrum.measure_distance_px(earlier.spectrum)
+    return abs(measured_arcsec - commanded_arcsec) <= MAX_ACQUISITION_ERROR_ARCSEC
 
 
 def _predict_dimming_mag(setup: ExposureSetup, reference: ReferenceExposure) -> float:

@@ -41,9 +41,10 @@ def measure(seq_num, *, flux_e=2e7, fwhm_px=11.0, donut_px=0.0, x=300.0, y=150.0
     return frame.metrics
 
 
-def extract(seq_num, metrics, earlier=(), target="HD 1"):
+def extract(seq_num, metrics, earlier=(), target="HD 1", *, image_type="science", offset_arcsec=0.0):
     fields = {
         "pipeline": "spectrum",
+        "image_type": image_type,
         "metrics": focal_plane_metrics({0: metrics}),
         "info": {
             "physical_filter": "empty~holo4_003",
@@ -51,7 +52,7 @@ def extract(seq_num, metrics, earlier=(), target="HD 1"):
             "exposure_time_s": 30.0,
             "object_name": target,
             "ra_deg": 265.7,
-            "dec_deg": -40.3,
+            "dec_deg": -40.3 + offset_arcsec / 3600,
         },
         "control": {},
         "detectors": {0: DetectorStatus(state=DetectorState.FINISHED)},
@@ -108,6 +109,16 @@ def test_a_spoiled_spectrum_is_bad_for_one_reason(changes, cause):
 def test_a_harmless_change_leaves_it_good(changes):
     verdict = judge_next(**changes)
     assert (verdict.judgement, list_causes(verdict), verdict.unchecked) == ("good", [], ())
+
+
+@pytest.mark.parametrize(
+    ("header", "is_lost"),
+    [({}, True), ({"offset_arcsec": 5.0}, True), ({"offset_arcsec": 50.0}, False), ({"image_type": "acq"}, False)],
+)
+def test_a_dimmed_spectrum_in_another_place_is_lost_unless_its_header_explains_the_move(header, is_lost):
+    night = observe_clear_spectra()
+    features = extract(4, measure(4, flux_e=1.45e7, x=800.0), night, **header)
+    assert ("wrong_field.spectrum" in list_causes(judge_features(features, ExposureHistory(tonight=night)))) is is_lost
 
 
 @pytest.mark.parametrize("flux_e", [1e6, 8e8], ids=["fainter", "zeroth order bleeds"])
