@@ -43,7 +43,9 @@ def fill_season(store: ResultsStore, *, n_nights: int, n_exposures: int = 1000, 
         schema.exposure_summary: [
             record_to_row(schema.exposure_summary, make_summary(n, metrics=metrics), newest=True) for n in numbers
         ],
-        schema.detector_result: [record_to_row(schema.detector_result, make_result(n)) for n in numbers],
+        schema.detector_result: [
+            record_to_row(schema.detector_result, make_result(n), calib_trials=None) for n in numbers
+        ],
         exposure_features: [
             batch | FIELD | {"exposure": first + n, "dec_deg": -90 * n / n_exposures, "n_stars": n} for n in numbers
         ],
