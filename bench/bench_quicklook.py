@@ -42,7 +42,8 @@ FAULT_STEPS = {
 FIRST_JOB_SCRIPT = """
 import sys, time
 begin = float(sys.argv[2])
-from rapid.worker.child import PipelineRunner, RawInput, load_camera, load_pipeline
+from rapid.worker.child import PipelineRunner, load_camera, load_pipeline
+from rapid.worker.run import RawInput
 runner = PipelineRunner()
 for payload in runner.get_payloads(load_pipeline("quicklook")):
     getattr(payload, "warm_up", lambda: None)()

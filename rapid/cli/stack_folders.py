@@ -83,9 +83,18 @@ def _list_calibration_frames(
 ) -> CalibrationFrames:
     if (summary := results.latest_summary(camera, exposure_id)) is None or not summary.detectors:
         return ()
+    detector = min(summary.finished or summary.detectors)
+    measured = results.results(
+        exposure_id, camera=camera, run=summary.run, pipeline=summary.pipeline, detector=detector
+    )
+
     frames = {}
     for kind, name in FOLDERS_OF_KINDS.items():
-        if record := chooser.choose(camera, min(summary.detectors), summary.metadata, kind):
+        if measured:
+            record = chooser.choose_for_result(measured[0], summary.metadata, kind)
+        else:
+            record = chooser.choose(camera, detector, summary.metadata, kind)
+        if record:
             frames[name] = tuple(record.inputs)
             if kind == "flat" and record.provenance and (dark_id := record.provenance.calibs.get("dark")):
                 frames["darkflats"] = tuple(results.calib(camera, dark_id).inputs)

@@ -62,7 +62,7 @@ def explain_missing_calibs(results: ResultsStore, camera: Camera, *, now: dateti
             if choice.reason is None or choice.reason.code not in {"filter", "readout_mode"}
         ]
         certified = [choice for choice in choices if choice.record.state is CalibState.CERTIFIED]
-        if any(choice.reason is None or metadata.image_type != "science" for choice in certified):
+        if any(choice.reason is None for choice in choices) or (certified and metadata.image_type != "science"):
             continue
         name = f"{kind} in {key}" if key else kind
         if certified and certified[0].reason:

@@ -73,6 +73,15 @@ class CalibChooser:
         records = self._list_records(camera, detector, exposure, kind)
         return list_candidates(records, self._make_need(camera, detector, exposure, kind, refused)) if records else []
 
+    def choose_for_result(self, result: DetectorResult, exposure: Exposure, kind: str) -> CalibRecord | None:
+        """Return the calib that fits a measured exposure now, given what its sky has shown."""
+        trials = result.calib_trials
+        candidates = self.list_candidates(result.camera, result.detector, exposure, kind, refused=trials.refused)
+        if candidates and candidates[0].calib_id in trials.outvoted:
+            applied_id = result.provenance.calibs.get(kind)
+            return next((record for record in candidates if record.calib_id == applied_id), candidates[0])
+        return next(iter(candidates), None)
+
     def find_newer_candidates(self, result: DetectorResult, exposure: Exposure, kind: str) -> list[CalibRecord]:
         """Return a result's candidates if a calib that came after its job has changed them, and otherwise none.
 

@@ -318,7 +318,7 @@ class _CameraProcessor:
         built = [outcome for outcome in outcomes.values() if isinstance(outcome, dict)]
         calib = self._name_calib(name_built_calib(batch.key.pipeline), batch.key.exposure_id, len(batch.inputs))
         if change := summary.metrics.get("calib_change"):
-            self._callbacks.on_note(f"{calib} is compared with the earlier one by each exposure. {change}")
+            self._callbacks.on_note(f"{calib} has a rival, and each exposure of the sky chooses between them. {change}")
 
         states = {metrics.get("calib_state") for metrics in built if "calib_change" not in metrics}
         if states - {CalibState.CERTIFIED.value}:

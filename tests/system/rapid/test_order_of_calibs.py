@@ -99,3 +99,15 @@ def test_the_running_system_ends_with_the_calibs_of_judge(tmp_path, seed):
     finally:
         system.send_signal(signal.SIGINT)
         system.wait(120)
+
+
+@pytest.mark.slow("judges two nights")
+def test_a_stacker_gets_no_flats_that_the_sky_has_vetoed(tmp_path):
+    night = SmallNight(tmp_path / "all")
+    night.biases()
+    sound_flats = night.flats()
+    night.flats(DAY - 260, RESPONSE * (1 - 0.2 * X / SHAPE[1]))
+    night.light("light", DAY)
+
+    judged = run_rapid("judge", "all", "--workers", "1", "--link", "stack", "--by-target", cwd=tmp_path)
+    assert {link.resolve() for link in tmp_path.glob("stack/**/flats/*")} == set(sound_flats), judged.stderr

@@ -165,7 +165,7 @@ def test_a_phone_shows_an_unconfirmed_master_and_a_later_fault_as_such(open_page
     page = open_page(f"{serve(stage.settings)}/calibrations", width=390, height=844)
     expect(page.locator("#readiness")).to_contain_text("the last exposure of the sky shows a fault")
     expect(page.locator("#subjects .outcome")).to_have_text("unconfirmed")
-    expect(page.get_by_text("awaits confirmation")).to_be_in_viewport(ratio=1)
+    expect(page.get_by_text("chooses between them")).to_be_in_viewport(ratio=1)
     expect(page.locator("#legend")).to_contain_text("unconfirmed: 1 CCD")
     page.get_by_role("button", name=re.compile("^CCDs of bias")).click()
     assert page.locator("#masters").evaluate("table => table.parentNode.scrollWidth <= table.parentNode.clientWidth")

@@ -26,7 +26,7 @@ const plane = new VerdictPlane($("#plane"), data.camera, { onPick: (id) => pickD
 const keyOf = (subject) => `${subject.exposure_id}:${subject.pipeline}`;
 const word = (outcome) => el("span", { class: "outcome", "data-outcome": outcome ?? "none" }, wordOf(outcome));
 const outcomeOf = (subject) => (subject.unconfirmed.length && subject.outcome !== "fail" ? "unconfirmed" : subject.outcome);
-const UNCONFIRMED = "It differs from the calib in use, and awaits confirmation.";
+const UNCONFIRMED = "It differs from the certified calib. Each exposure of the sky chooses between them.";
 const title = (subject) => `${subject.kind}${subject.physical_filter && subject.kind === "flat" ? ` ${subject.physical_filter}` : ""}${subject.is_master ? ", master calib" : ""}`;
 
 function remember() {
@@ -43,7 +43,7 @@ function showSubjects() {
   const { subjects } = night;
   const absent = ["bias", "dark", "flat"].filter((kind) => !subjects.some((subject) => subject.kind === kind));
   setText($("#readiness"), night.readiness ?? "No calibrations show yet whether the camera is ready.");
-  setText($("#flats"), (night.flats ?? []).join(" "));
+  $("#flats").replaceChildren(...(night.flats ?? []).map((sentence) => el("div", {}, sentence)));
   $("#flats").hidden = !night.flats?.length;
   setText($("#n-subjects"), String(subjects.length));
   setText($("#absent-kinds"), subjects.length && absent.length ? `(no ${absent.join(" or ")} this night)` : "");
@@ -172,7 +172,7 @@ function showMasters() {
       const key = `${one.kind} ${one.physical_filter} ${one.valid_from} ${one.version}`;
       const open = opened.has(key);
       const line = el("tr", { "aria-selected": String(open) }, el("td", {}, one.kind), el("td", {}, one.physical_filter ?? DASH), el("td", {}, shownTai(one.valid_from)), el("td", {}, one.valid_to ? shownTai(one.valid_to) : "no end"), el("td", {}, String(one.version)),
-        el("td", {}, shownTime(one.created_at)), el("td", {}, String(one.n_inputs)), el("td", {}, one.is_in_force ? el("b", {}, `${counts(one.statuses)}, in use`) : counts(one.statuses)), el("td", {}, one.statuses.unconfirmed ? word("unconfirmed") : counts(one.outcomes)),
+        el("td", {}, shownTime(one.created_at)), el("td", {}, String(one.n_inputs)), el("td", {}, one.is_in_force ? el("b", {}, `${counts(one.statuses)}, current`) : counts(one.statuses)), el("td", {}, one.statuses.unconfirmed ? word("unconfirmed") : counts(one.outcomes)),
         el("td", {}, el("button", { type: "button", "aria-expanded": String(open), "aria-label": `CCDs of ${key}`, onclick: () => { if (open) opened.delete(key); else opened.add(key); showMasters(); } }, `${open ? "Hide" : "Show"} ${onlyCcd === null ? "CCDs" : "actions"}`)));
       return open ? [line, el("tr", { class: "detail" }, el("td", { colspan: 10 }, mastersOf(one)))] : [line];
     }) : el("tr", {}, el("td", { colspan: 10, class: "dim" }, "No calib has been built yet"))));

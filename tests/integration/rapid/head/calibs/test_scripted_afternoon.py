@@ -87,7 +87,7 @@ def test_a_script_is_not_told_passed_while_a_ccd_is_missing_unless_that_is_exclu
 @pytest.mark.parametrize(
     ("day_obs", "severity", "words", "readiness"),
     [
-        (20260602, "warning", "The new master flat is unlike the one in use", "must still be confirmed"),
+        (20260602, "warning", "The new master flat is unlike the one in use", "each exposure compares it"),
         (20260603, "serious", "Shaded or unevenly lit flat", "may not be ready"),
     ],
 )
