@@ -43,8 +43,11 @@ def _load_detector_names(camera: str | None) -> dict[int, str]:
         return {}
 
 
-def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
-    """Return the newest exposure's progress, excluded detectors and verdict; empty if there is no exposure."""
+def _read_newest_exposure(job_queue: Any, kept_detectors: frozenset[int] = frozenset()) -> dict[str, Any]:
+    """Return the newest exposure's progress, excluded detectors and verdict; empty if there is no exposure.
+
+    The ``kept_detectors`` have a stored result, whatever the job queue says of their last job.
+    """
     from payloads.measured import as_finite_float
     from rapid.board.dispatch.commands import MAX_RECENT
     from rapid.board.dispatch.verdicts import read_last_verdict
@@ -75,7 +78,8 @@ def _read_newest_exposure(job_queue: Any) -> dict[str, Any]:
         }
     detectors_by_state: dict[str, list[int]] = {}
     for detector, status in sorted(batch_state.detectors.items()):
-        detectors_by_state.setdefault(status.state.value, []).append(detector)
+        state = "finished" if detector in kept_detectors else status.state.value
+        detectors_by_state.setdefault(state, []).append(detector)
     measured_fractions = [
         as_finite_float(metrics.get("measured_fraction")) or 1.0 for metrics in batch_state.metrics.values()
     ]
@@ -265,6 +269,8 @@ def status(
                 return newest_exposure, RecentResults()
             recent = read_recent(verdict["exposure_id"], verdict["text"], time.monotonic() // GRADES_REFRESH_S)
             verdict |= {"text": recent.verdict or verdict["text"], "observer_grade": recent.observer_grade}
+            if recent.kept_detectors and verdict["exposure_id"] == newest_exposure["exposure_id"]:
+                newest_exposure |= _read_newest_exposure(job_queue, recent.kept_detectors) | {"verdict": verdict}
             return newest_exposure, recent
 
         def render() -> str:

@@ -26,6 +26,7 @@ class RecentResults:
     fwhm: str | None = None
     last_hour: str | None = None
     not_redone: str | None = None
+    kept_detectors: frozenset[int] = frozenset()
 
 
 def read_recent_results(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResults:
@@ -79,4 +80,5 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResu
         fwhm=format_fwhm(fwhm, has_pixel_scale=has_pixel_scale) if fwhm else None,
         last_hour=last_hour.text if last_hour else None,
         not_redone=not_redone,
+        kept_detectors=frozenset(newest.not_redone if newest else ()),
     )

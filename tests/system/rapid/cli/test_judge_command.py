@@ -361,7 +361,7 @@ def test_files_without_a_date_are_calibrated_and_judged_in_the_order_of_their_na
         (row["grade"], row["calibs"]) for row in night.rows.values()
     ]
     assert {(row["begin"], row["begin_utc"], row["verdict"]["since"]) for row in rows} == {(None, None, None)}
-    note, _totals = process.stderr.decode().splitlines()
+    note, _flats, _totals = process.stderr.decode().splitlines()
     assert note.startswith("rapid: frame1.fits and 14 other exposures: The start time is missing")
 
 
