@@ -112,7 +112,7 @@ def test_a_payload_process_starts_without_libraries_for_files_plots_and_fits() -
 
 NUMBA = {"numba", "llvmlite", "numpy", "scipy", "cffi", "pycparser"}
 """The packages that numba imports if they are installed."""
-JUDGE = {"sqlalchemy", "structlog", "greenlet", "cv2", "sep", "erfa", "botocore", "watchdog"}
+JUDGE = {"sqlalchemy", "structlog", "greenlet", "cv2", "sep", "erfa", "botocore", "watchdog", "psutil"}
 """What else judging a frame may import. Each further package delays every start."""
 
 

@@ -127,7 +127,7 @@ def test_ccds_that_were_not_read_out_are_counted_and_named():
     assert row["Detectors"] == "187/189"
     assert row["_Detectors"] == "warning"
     assert row["Missing"] == {"DISPLAY_VALUE": "2", "004": "was not read out", "094": "was not read out"}
-    assert make_row(LSSTCAM, MAIN, make_summary(control={"pattern": "R22"}, **fields))["Detectors"] == "187/187"
+    assert make_row(LSSTCAM, MAIN, make_summary(control={"pattern": "R22"}, **fields))["Detectors"] == "187/189"
 
 
 @pytest.mark.parametrize(("outcome", "colour"), [("pass", "ok"), ("fail", "bad"), ("unheard of", None)])

@@ -11,6 +11,7 @@ from payloads.plugin import CalibPlane
 from rapid.cli.camera_new import write_new_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import load_pipeline
+from rapid.worker.builds import run_build
 from rapid.worker.run import PipelineRunner, RawInput
 from rapid.worker.verify import CalibVerifier
 
@@ -127,9 +128,9 @@ def test_a_later_bias_without_overscan_has_the_noise_of_the_first_ones(tmp_path,
     raws = write_raws(tmp_path, "bias", 0.0, scan=(0, 0), header_values={"EGAIN": GAIN, "RDNOISE": NOISE_E})
     camera, calibs = load_camera(str(write_new_camera([tmp_path / "bias0.fits"])[0].resolve())), CertifiedCalibs()
     inputs = [(number, lambda raw=raw: raw) for number, raw in enumerate(raws[:3])]
-    run = PipelineRunner().run(
-        raws[2], pipeline=load_pipeline("build_bias"), camera=camera, calibs=calibs, inputs=inputs
-    )
+    runner = PipelineRunner()
+    prepared = runner.prepare(raws[2], pipeline=load_pipeline("build_bias"), camera=camera, calibs=calibs)
+    run = run_build(runner, prepared, dict(inputs), camera=camera)
     calibs.planes["bias"] = CalibPlane("bias", run.frame.image, run.frame.variance, run.result.amps)
     assert run_verification_test("NOISE", raws[4], "bias", camera, calibs) == "pass"
 
@@ -142,9 +143,8 @@ def calibrated_sky(tmp_path, raws: dict[str, list[RawInput]]) -> float:
     camera = load_camera(str(path.resolve()))
     for kind in ("bias", "dark", "flat"):
         inputs = [(number, lambda raw=raw: raw) for number, raw in enumerate(raws[kind])]
-        run = runner.run(
-            raws[kind][-1], pipeline=load_pipeline(f"build_{kind}"), camera=camera, calibs=calibs, inputs=inputs
-        )
+        prepared = runner.prepare(raws[kind][-1], pipeline=load_pipeline(f"build_{kind}"), camera=camera, calibs=calibs)
+        run = run_build(runner, prepared, dict(inputs), camera=camera)
         master = pack_calib(kind, run.frame.image, run.frame.variance)
         verification = verifier.verify_master(run, kind, master, raws[kind][-1], tuple(range(5)), {})
         assert verification.is_success, (kind, verification.reason)
