@@ -203,8 +203,8 @@
   nights: [troubled]
 - name: ConsDB gets twice the PSF sigma
   file: rapid/publish/consdb.py
-  find: "measured = {name: value for"
-  replace: "measured = {name: 2 * value if name == 'psf_sigma' else value for"
+  find: "path, {name: value for"
+  replace: "path, {name: 2 * value if name == 'psf_sigma' else value for"
   why: Everybody who reads the database gets the wrong image quality.
   nights: [troubled]
 - name: ConsDB gets the rows under the next detector

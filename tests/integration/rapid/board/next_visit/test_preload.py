@@ -171,7 +171,7 @@ def test_payloads_release_a_field_with_the_last_of_its_visits(calibs, method) ->
 def test_the_tiles_of_an_announced_field_are_read_before_they_are_needed(tmp_path) -> None:
     from payloads.astrometry.catalogue import write_catalogue
     from payloads.quality.calibrate import StarCalibrator
-    from payloads.quality.payload import PACKAGED_VALUES_PATH, load_reference_values
+    from payloads.quality.zero_point import PACKAGED_VALUES_PATH, load_reference_values
 
     ra = np.linspace(9.5, 10.5, 20)
     stars = {"name": "x", "system": "AB", "made_on": date(2026, 11, 1)}
