@@ -98,7 +98,8 @@ def play(arguments: argparse.Namespace, environment: pytest.MonkeyPatch) -> int:
     (folder / MARKER).touch()
     (folder / "schedule.json").write_text(schedule_json)
     if arguments.losses:
-        LossNight(folder / "losses", environment, seed=arguments.seed, n_rounds=arguments.losses).play()
+        with pytest.MonkeyPatch.context() as own_environment:  # It registers another camera.
+            LossNight(folder / "losses", own_environment, seed=arguments.seed, n_rounds=arguments.losses).play()
     if arguments.light:
         use_light_pipelines(folder / "pipelines", environment)
     with serve_postgres() if arguments.postgres else contextlib.nullcontext("") as url:
