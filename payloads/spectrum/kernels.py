@@ -65,7 +65,13 @@ def extract_spectrum(
     return Spectrum(flux, background, scatter * np.sqrt(np.maximum(n_pixels, 1)))
 
 
-def find_zero_order(flux: NDArray[np.float64], *, fwhm_px: float, threshold_sigma: float = 20.0) -> float | None:
+def find_zero_order(
+    flux: NDArray[np.float64],
+    *,
+    fwhm_px: float,
+    threshold_sigma: float = 20.0,
+    is_first_order: NDArray[np.bool_] | bool = False,
+) -> float | None:
     """Return the position of the zeroth order along the dispersion [px]; None if there is no candidate.
 
     The zeroth order is a peak on the line of the trace, as narrow as a star and higher than the maximum of the
@@ -77,17 +83,21 @@ def find_zero_order(flux: NDArray[np.float64], *, fwhm_px: float, threshold_sigm
         Flux along the trace in all rows of the image; NaN for rows without data.
     fwhm_px
         FWHM of a star.
+    is_first_order
+        The rows in which a peak is an emission line, or a star of the field.
     """
     signal = np.where(np.isfinite(flux), flux, 0.0)
     window = 2 * int(max(6.0 * fwhm_px, 15.0)) + 1
     if len(signal) < 2 * window:
         return None
-    from scipy.ndimage import median_filter  # imported late: every worker loads this module, but few process spectra
+    # This is imported late: every worker loads this module, but few process spectra.
+    from scipy.ndimage import maximum_filter, median_filter
 
     continuum = median_filter(signal, size=window, mode="nearest")
     excess = signal - continuum
     scatter = MAD_TO_SIGMA * float(np.median(np.abs(excess - np.median(excess))))
-    peak = int(np.argmax(excess))
+    is_candidate = (excess == maximum_filter(excess, size=window)) & np.logical_not(is_first_order)
+    peak = int(np.argmax(np.where(is_candidate, excess, 0.0)))
     if excess[peak] <= max(threshold_sigma * scatter, float(continuum.max())):
         return None
     half_window_px = int(np.ceil(2.0 * fwhm_px))

@@ -37,7 +37,7 @@ class SpectrumQuickLook:
     """
 
     name: ClassVar[str] = "spectrum"
-    version: ClassVar[str] = "3"
+    version: ClassVar[str] = "4"
 
     class Config(PayloadConfig):
         """Layout of the spectrum, and settings of the extraction."""
@@ -129,7 +129,7 @@ class SpectrumQuickLook:
         }
         zero_order_px = config.zero_order_px
         if zero_order_px is None:
-            zero_order_px = find_zero_order(spectrum.flux, fwhm_px=trace.fwhm_px)
+            zero_order_px = find_zero_order(spectrum.flux, fwhm_px=trace.fwhm_px, is_first_order=trace.is_inside)
         frame.metrics["spectrum_zero_order_px"] = zero_order_px
         self._add_quality(frame, image, trace, zero_order_px)
         if config.nm_per_px is not None and zero_order_px is not None:

@@ -16,6 +16,8 @@ Array = NDArray[np.float64]
 
 N_BLOCKS = 64
 """Number of blocks of rows. The first order of LATISS fills six of them behind its narrowest filter, and a star one or two."""
+MIN_BLOCK_ROWS = 5
+"""In a small window, a star would otherwise fill many blocks, and its wings would pass for a trace."""
 N_SMOOTHED_BLOCKS = 5
 BACKGROUND_STEP_PX, N_BACKGROUND_STEPS = 16, 65
 """Sampling and length of the running median across the dispersion, which must be several times as wide as a donut."""
@@ -26,6 +28,11 @@ MIN_RELATIVE_FLUX, MAX_RELATIVE_FLUX = 0.15, 1.6
 EDGE_LEVEL = 1 / 3
 """Fraction of the peak at which a trace ends. That of a donut falls to half in its middle."""
 MIN_LENGTH_TO_WIDTH = 3.0
+MIN_ORDER_RATIO = 0.05
+"""Minimum flux of a trace relative to a star within it. A fainter one is a diffraction spike: even a Ronchi grating gives its
+first order 40 % of the flux of the zeroth."""
+MIN_COVERED_FRACTION = 2 / 3
+"""Fraction of the rows beside an emission line that belong to the trace. Other lines interrupt it."""
 MAX_CANDIDATES = 4
 
 
@@ -58,6 +65,14 @@ class Trace:
         """The numbers of the rows in `blocks`."""
         return np.concatenate([np.arange(block.start, block.stop) for block in self.blocks])
 
+    @property
+    def is_inside(self) -> NDArray[np.bool_]:
+        """For each row, whether the first order continues on both sides. A gap sets the zeroth order apart from it."""
+        reach = 2 * N_SMOOTHED_BLOCKS * (self.blocks[0].stop - self.blocks[0].start)
+        all_rows = np.arange(len(self.centre_px))
+        before, at, after = (np.searchsorted(self.rows, all_rows + offset) for offset in (-reach, 0, reach))
+        return np.asarray(np.minimum(at - before, after - at) > MIN_COVERED_FRACTION * reach)
+
 
 def find_trace(
     image: NDArray[np.float32],
@@ -79,7 +94,10 @@ def find_trace(
     """
     from scipy import ndimage  # imported late: every worker loads this module, but few process spectra
 
-    n_rows = max(len(image) // N_BLOCKS, 1)
+    n_rows = max(len(image) // N_BLOCKS, MIN_BLOCK_ROWS)
+    if len(image) < n_rows:
+        return None
+
     profiles, without_bleeds = _measure_profiles(image, n_rows, bleed_level)
     defect_window = (1, 2 * math.ceil(min_width_px) - 1)
     cleaned = ndimage.median_filter(profiles, defect_window)
@@ -105,7 +123,8 @@ def find_trace(
         is_clean = np.isfinite(centres) & (
             fluxes < MAX_RELATIVE_FLUX * profile[_around((left + right) / 2, width)].sum()
         )
-        if (last - first) * n_rows >= MIN_LENGTH_TO_WIDTH * width and np.count_nonzero(is_clean) >= 3:
+        is_long = (last - first) * n_rows >= MIN_LENGTH_TO_WIDTH * width and np.count_nonzero(is_clean) >= 3
+        if is_long and fluxes[is_clean].sum() >= MIN_ORDER_RATIO * np.nansum(fluxes[first:last]):
             snr = peak / noise if noise else math.inf
             return _fit_trace(
                 profiles, np.where(is_clean, centres, np.nan), fluxes, height=len(image), width=width, snr=snr
@@ -168,7 +187,7 @@ def _follow(profiles: Array, is_lit: NDArray[np.bool_], start: int, column: floa
 
 def _fit_trace(profiles: Array, centres: Array, fluxes: Array, *, height: int, width: int, snr: float) -> Trace:
     """Return the straight line through the centres of the blocks."""
-    n_rows = max(height // N_BLOCKS, 1)
+    n_rows = max(height // N_BLOCKS, MIN_BLOCK_ROWS)
     blocks = np.flatnonzero(np.isfinite(centres))
     middles = n_rows * blocks + (n_rows - 1) / 2
     line = np.polyfit(middles, centres[blocks], 1, w=np.sqrt(fluxes[blocks]))

@@ -65,6 +65,8 @@ class FrameSet(FrozenModel):
     credit: Credit
     labels: Literal["model-labelled"]
     camera_edits: dict[str, object] = Field(default_factory=dict)
+    pipelines: dict[str, object] = Field(default_factory=dict)
+    cutout_hdu: int | None = None
     median_fwhm_px: float | None = None
     max_alerts: int | None = None
     frames: tuple[Frame, ...]

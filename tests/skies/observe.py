@@ -11,6 +11,7 @@ from typing import Any
 
 import httpx
 import yaml
+from astropy.io import fits
 
 from payloads.gaussian import SIGMA_TO_FWHM
 from tests.compatibility.installation import Installation, open_installation
@@ -19,6 +20,7 @@ from tests.support.fork_server import ForkedProcess, run_rapid
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 CAMERA = "Cam"
+CUTOUT_KEYS = ("DATE-OBS", "EXPTIME", "OBJECT", "IMAGETYP", "INSTRUME", "AIRMASS")
 POLL_S = 0.2
 LAST_ALERT_S = 5.0
 """Time that the alert on a night's last frame may take."""
@@ -64,6 +66,14 @@ def _define_camera(system: Installation, frame_set: FrameSet, files: Sequence[Pa
         if value is None:
             del section[key]
     path.write_text(yaml.safe_dump(definition, sort_keys=False))
+
+
+def _restore_counts(file: Path, hdu: int, folder: Path) -> Path:
+    """Write one HDU of a reduced file, which is in ADU per second, as a frame of its own in ADU."""
+    with fits.open(file) as hdus:
+        header = fits.Header([(key, hdus[0].header[key]) for key in CUTOUT_KEYS])
+        fits.writeto(folder / file.name, (hdus[hdu].data * header["EXPTIME"]).astype("float32"), header)
+    return folder / file.name
 
 
 class _Observer:
@@ -152,6 +162,10 @@ def observe(frame_set: FrameSet, files: Sequence[Path], folder: Path) -> tuple[l
     """Return the answer on each frame, and the number of alerts if the set limits it. The system works in ``folder``."""
     system = open_installation(folder, CAMERA)
     del system.environment["RAPID_BUILD_CALIBS"]
+    if frame_set.cutout_hdu is not None:
+        files = [_restore_counts(file, frame_set.cutout_hdu, folder) for file in files]
+    if frame_set.pipelines:
+        (folder / "pipelines/site.yaml").write_text(yaml.safe_dump(frame_set.pipelines))
     _define_camera(system, frame_set, files)
 
     with (

@@ -40,6 +40,14 @@ college_mars:
   M42_30_1.FIT.gz: usable
 collimation_donut:
   file.fits: bad
+ctio_spectrum_binned:
+  reduc_20170530_134_spectrogram.fits: good
+ctio_spectrum_nebula:
+  reduc_20170605_028_spectrogram.fits: good
+ctio_spectrum_star:
+  reduc_20170530_134_spectrogram.fits: good
+ctio_spectrum_zeroth_order:
+  reduc_20170530_134_spectrum.fits: bad
 itelescope_no_stars:
   untracked.fits: usable
 lco_asteroid_trails:

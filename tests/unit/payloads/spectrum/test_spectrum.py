@@ -102,6 +102,16 @@ def test_the_zeroth_order_on_the_line_of_the_trace_is_found():
     assert row == pytest.approx(ZERO_ROW, abs=0.2)
 
 
+@pytest.mark.parametrize(("peak", "expected"), [(0.0, None), (40_000.0, pytest.approx(ZERO_ROW, abs=0.2))])
+def test_an_emission_line_is_not_taken_for_the_zeroth_order(peak, expected):
+    ys, xs = np.indices((NY, NX))
+    image = image_with_zero_order(peak=peak)
+    image += 3000.0 * np.exp(-((xs - 154.3) ** 2 + (ys - 400) ** 2) / 2 / SIGMA**2)
+    trace = find_trace(image)
+    flux = extract_spectrum(image, trace).flux
+    assert find_zero_order(flux, fwhm_px=trace.fwhm_px, is_first_order=trace.is_inside) == expected
+
+
 @pytest.mark.parametrize("peak", [0.0, 2000.0], ids=["none", "fainter than the spectrum"])
 def test_other_features_are_not_taken_for_the_zeroth_order(peak):
     image = image_with_zero_order(peak=peak)
