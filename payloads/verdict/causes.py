@@ -37,9 +37,10 @@ class CauseGroup(StrEnum):
     TRACKING = "tracking"
     SKY_BACKGROUND = "sky_background"
     CAMERA = "camera"
+    TARGET_LOST = "target_lost"
 
 
-LIGHT, WIDTH, MOVEMENT, BACKGROUND, CAMERA = CauseGroup
+LIGHT, WIDTH, MOVEMENT, BACKGROUND, CAMERA, TARGET = CauseGroup
 SHAPE_GROUPS = frozenset({WIDTH, MOVEMENT})
 STAR_GROUPS = frozenset({LIGHT, None})
 """The groups of the causes that are found from the absence or the identity of stars."""
@@ -81,6 +82,8 @@ class Message(NamedTuple):
         Requirements that this variant can explain, besides those of its cause.
     role
         Its role, if that differs from the role of its cause.
+    alert_group
+        The group of its alerts, if that differs from the group of its cause.
     """
 
     text: str
@@ -88,6 +91,7 @@ class Message(NamedTuple):
     grade: Judgement | None = None
     explains: tuple[LimitedQuantity, ...] = ()
     role: Role | None = None
+    alert_group: CauseGroup | None = None
 
 
 @dataclass(frozen=True)
@@ -309,9 +313,11 @@ class CauseKind(StrEnum):
                           "Find out what blocks the light before anything is opened. If nothing does, check the focus and "
                           "the tracking.", BAD),
          "spectrum": Message("No spectrum: the target is lost or behind thick cloud, or the grating is not in the beam",
-                             "Take a direct image, and acquire the target again. If it is there, check the grating.", BAD),
+                             "Take a direct image, and acquire the target again. If it is there, check the grating.", BAD,
+                             alert_group=TARGET),
          "faint_spectrum": Message("Very faint spectrum: the target is lost or behind thick cloud, or the exposure is too short",
-                                   "Take a direct image, and acquire the target again. If it is there, expose for longer.", BAD),
+                                   "Take a direct image, and acquire the target again. If it is there, expose for longer.", BAD,
+                             alert_group=TARGET),
          "shapeless": Message("No measurable stars: the telescope moved, or it is far out of focus",
                               "Repeat the exposure. If it is the same, check tracking and focus.", BAD)},
         group=LIGHT, role=Role.CONSEQUENCE)
@@ -322,9 +328,11 @@ class CauseKind(StrEnum):
          "changed": Message("Other stars than before at these coordinates: probably a pointing error",
                             "If the target is not in the field, acquire it again.", Judgement.USABLE),
          "spectrum": Message("Target lost: the brightest spectrum is fainter than the target's, and {offset:size} from its place",
-                             "Take a direct image, and acquire the target again.", BAD, role=Role.SPECIFIC),
+                             "Take a direct image, and acquire the target again.", BAD, role=Role.SPECIFIC,
+                             alert_group=TARGET),
          "cut_off": Message("Misplaced target: a part of its spectrum is beyond the edge of the CCD",
-                            "Take a direct image, and acquire the target again.", BAD, role=Role.SPECIFIC),
+                            "Take a direct image, and acquire the target again.", BAD, role=Role.SPECIFIC,
+                             alert_group=TARGET),
          "far": Message("Pointing error: the field is offset by {offset:size}, {fraction:percent} of its width",
                         "Check the pointing and acquire the field again.", BAD, role=Role.SPECIFIC),
          "offset": Message("Pointing offset: {offset:size}, {fraction:percent} of the field's width",

@@ -76,7 +76,7 @@ def judge_features(features: Features, history: ExposureHistory, requirements: R
     declared = [name for name, entry in signals.requirements.items() if entry.is_declared]
     fwhm = as_finite_float(signals.blur.fwhm)
     verdict = decide_verdict(checks, causes, fwhm_arcsec=fwhm, not_measured=unmeasured, declared=declared)
-    return doubt_stale_card(verdict, features)
+    return doubt_stale_card(verdict, features).withhold_early_advice()
 
 
 def choose_judge(summary: SummaryLike, camera: Camera) -> Judge:

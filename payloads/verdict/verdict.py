@@ -7,7 +7,7 @@ Scripts compare ``judgement`` and the ``kind`` of the causes. The sentences are 
 
 * ``word`` is the grade with its qualifier: ``Good``, ``Good (with notes)``, ``Bad``, ``Checking (provisional)``.
 * ``reason`` names the cause of the grade and its numbers. It is empty for a normal exposure.
-* ``advice`` is the advised action, and is empty if there is nothing to do.
+* ``advice`` is the advised action, and is empty if there is nothing to do, or if the verdict is provisional.
 * ``text`` has all of these and the further causes in one line, for a log or a message.
 
 A display may show plain green only if ``is_plain`` is true. ``causes``, ``checks`` and ``not_measured`` hold the details.
@@ -153,6 +153,13 @@ class Verdict(FrozenModel):
     def to_stored(self) -> dict[str, Any]:
         """Return the verdict as JSON for stores and messages."""
         return self.model_dump(mode="json")
+
+    def withhold_early_advice(self) -> "Verdict":
+        """Return a provisional verdict without its actions, which the remaining CCDs may change; a final one as it is."""
+        if not self.is_provisional:
+            return self
+        causes = tuple(cause.model_copy(update={"advice": ""}) for cause in self.causes)
+        return self.model_copy(update={"advice": "", "causes": causes})
 
     @property
     def unchecked(self) -> tuple[str, ...]:

@@ -7,8 +7,6 @@ The diagnosis of successive exposures moves between related causes: thickening c
 from payloads.verdict.models import Cause, CauseKind
 from payloads.verdict.verdict import Verdict
 
-_GROUP_BY_KIND = {kind.value: kind.spec.group.value for kind in CauseKind if kind.spec.group}
-
 MIN_SECOND_CAUSE_LOSS = 0.3
 """Minimum fraction of the effective exposure time that a second cause must lose to be major next to dead amplifiers.
 
@@ -16,20 +14,22 @@ Such a cause would spoil the exposure even if all amplifiers worked.
 """
 
 
-def find_group(kind: str) -> str:
-    """Return the group of a kind of cause.
+def find_group(kind: CauseKind, variant: str = "") -> str:
+    """Return the group of a kind of cause, or of one of its variants.
 
     Examples
     --------
-    >>> find_group("patchy_clouds"), find_group("wrong_field")
-    ('transparency', 'wrong_field')
+    >>> find_group(CauseKind.NO_STARS), find_group(CauseKind.NO_STARS, "spectrum"), find_group(CauseKind.WRONG_FIELD)
+    ('transparency', 'target_lost', 'wrong_field')
     """
-    return _GROUP_BY_KIND.get(kind, kind)
+    message = kind.spec.messages.get(variant)
+    own_group = message.alert_group if message else None
+    return (own_group or kind.spec.group or kind).value
 
 
 def group_names() -> list[str]:
     """Return the names of all groups."""
-    return sorted({find_group(kind.value) for kind in CauseKind})
+    return sorted({find_group(kind, variant) for kind in CauseKind for variant in ("", *kind.spec.messages)})
 
 
 def find_main_group(verdict: Verdict) -> str | None:
@@ -41,10 +41,10 @@ def find_main_group(verdict: Verdict) -> str | None:
         return ""
     main_cause, *other_causes = verdict.causes_to_correct
     if not names_dead_amps(main_cause):
-        return find_group(main_cause.kind.value)
+        return find_group(main_cause.kind, main_cause.variant)
     # `cost` is the fraction of the effective exposure time that is lost to a cause.
     major_causes = (cause for cause in other_causes if (cause.cost or 0.0) >= MIN_SECOND_CAUSE_LOSS)
-    return next((find_group(cause.kind.value) for cause in major_causes), None)
+    return next((find_group(cause.kind, cause.variant) for cause in major_causes), None)
 
 
 def names_dead_amps(cause: Cause) -> bool:

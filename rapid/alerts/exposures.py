@@ -120,7 +120,7 @@ class AlertExposure:
             values={**summary.info, **summary.metrics, "verdict": grade},
             is_provisional=is_provisional,
             cause_group=find_main_group(verdict) if verdict else "",
-            cause_groups=frozenset(find_group(cause.kind.value) for cause in causes),
+            cause_groups=frozenset(find_group(cause.kind, cause.variant) for cause in causes),
             is_in_sweep=verdict is not None and verdict.is_in_sweep,
             dead_amps=dead_amps,
             blind_spots=find_blind_spots(summary),

@@ -373,6 +373,9 @@ class ExposureSetup(StoredRecord):
     is_said_closed: bool = Field(
         default=False, exclude_if=lambda is_closed: not is_closed, description="The dome or the shutter, by the header."
     )
+    is_sweep_unfinished: bool = Field(
+        default=False, exclude_if=lambda is_set: not is_set, description="The header announces further exposures of it."
+    )
 
     @property
     def is_defocused(self) -> bool:

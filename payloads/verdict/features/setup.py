@@ -11,6 +11,7 @@ from payloads.verdict.identity_cache import cache_by_identity
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
+from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.purpose import find_purpose
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import tai_to_utc
@@ -33,6 +34,8 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         camera=camera.name,
         image_type=summary.image_type,
         purpose=find_purpose(summary.image_type, summary.info),
+        is_sweep_unfinished=summary.image_type == ImageType.FOCUS
+        and 0 < (header.group_index or 0) < (header.group_size or 0),
         is_said_closed=summary.info.get("can_see_sky") is False,
         begin=tai_to_utc(header.begin),
         exposure_time_s=header.exposure_time_s,

@@ -145,7 +145,8 @@ def find_deliberate_defocus(signals: Signals) -> Finding | None:
     if best is not None:
         values["result"] = f"best focus is at {unit.format(best.best_focus_mm, best.total_error_mm)}"
         values["position"] = unit.format(best.best_focus_mm)
-    has_action = point is sweep.points[-1] and len(sweep.points) >= MIN_SWEEP_POINTS
+    is_last = point is sweep.points[-1] and not signals.setup.is_sweep_unfinished
+    has_action = is_last and len(sweep.points) >= MIN_SWEEP_POINTS
     variant = "sweep" if not has_action else "sweep_open" if best is None else "sweep_best"
     return Finding(variant, [make_evidence("Exposures in the sweep", len(sweep.points), digits=0)], values)
 

@@ -100,8 +100,13 @@ def _decode_statuses(
     running: frozenset[int],
     finished: frozenset[int],
     reason_pairs: list[bytes],
+    *,
+    is_for_summary: bool,
 ) -> dict[int, DetectorStatus]:
     reasons = {int(key): text.decode().partition("|") for key, text in decode_pairs(reason_pairs).items()}
+    if is_for_summary:  # It does not wait for a deferred detector, even if an idle worker has started on that.
+        running -= {detector for detector, (state, *_) in reasons.items() if state == DetectorState.SUPERSEDED}
+
     statuses = {}
     for detector in sorted(expected):
         if detector in finished:
@@ -119,7 +124,7 @@ def _decode_statuses(
     return statuses
 
 
-def _decode_common_fields(reply: list[Any]) -> dict[str, Any]:
+def _decode_common_fields(reply: list[Any], *, is_for_summary: bool = False) -> dict[str, Any]:
     """Return the common part of the replies about a batch."""
     batch_id, fields, expected, waiting, running, finished, reasons, metrics = reply
     spec_text, info, _, enqueued_ms, first_result_ms, last_result_ms, *_ = fields
@@ -132,7 +137,12 @@ def _decode_common_fields(reply: list[Any]) -> dict[str, Any]:
         "expected": expected_set,
         "finished": finished_set,
         "detectors": _decode_statuses(
-            expected_set, _decode_int_set(waiting), _decode_int_set(running), finished_set, reasons
+            expected_set,
+            _decode_int_set(waiting),
+            _decode_int_set(running),
+            finished_set,
+            reasons,
+            is_for_summary=is_for_summary,
         ),
         "metrics": dict(zip(map(int, metrics[::2]), values, strict=True)),
         "info": json.loads(info),
@@ -224,7 +234,7 @@ def decode_receipt(reply: list[Any]) -> PostReceipt:
 def decode_gather(reply: list[Any]) -> GatherJob:
     """Read a gather from the reply of the Lua function ``claim_gather``."""
     _, token, reason, due_ms, state_reply, lease_ms = reply
-    common_fields = _decode_common_fields(state_reply)
+    common_fields = _decode_common_fields(state_reply, is_for_summary=True)
     return GatherJob(
         batch=common_fields.pop("key"),
         results=common_fields.pop("metrics"),

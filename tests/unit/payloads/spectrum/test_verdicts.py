@@ -14,6 +14,7 @@ from payloads.verdict.features.models import MAX_SATURATED_ROWS
 from payloads.verdict.judge import choose_judge, judge_features
 from payloads.verdict.requirements import load_requirements
 from rapid.alerts.blind_spots import GRADE, find_blind_spots
+from rapid.alerts.cause_groups import find_main_group
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import DetectorState, DetectorStatus
@@ -99,6 +100,7 @@ def test_a_spoiled_spectrum_is_bad_for_one_reason(changes, cause):
     assert verdict.judgement == "bad"
     assert list_causes(verdict) == [cause]
     assert verdict.advice
+    assert (find_main_group(verdict) == "target_lost") == cause.startswith(("wrong_field", "no_stars"))
 
 
 @pytest.mark.parametrize(
