@@ -474,6 +474,7 @@ metrics:
   # Spectra
   spectrum_rate_e_per_s:
     title: Rate of the spectrum
+    column: true
     decimals: 1
     description: "Continuum per row in the brightest part of the first order."
     tile: {id: transparency, title: spectrum, is_secondary: true}

@@ -211,6 +211,7 @@ def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Seque
             reason="Its summary has no verdict.",
             missing=list(missing_detector_notes),
         )
+    verdict = verdict.withhold_early_advice()
     status = HeadlineStatus(verdict.judgement.value)
     is_provisional = verdict.is_provisional and status is not HeadlineStatus.CANNOT_TELL
     return Headline(
@@ -327,7 +328,7 @@ def make_sweep_headline(
             "grade": title,
             "qualifier": "provisional" if is_provisional else "",
             "reason": reason,
-            "advice": advice,
+            "advice": "" if is_provisional else advice,
             "is_plain": status is HeadlineStatus.GOOD and not is_provisional,
             "unchecked": [],
         }

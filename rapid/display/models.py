@@ -72,6 +72,7 @@ class ExposureRow(NoExtraFieldsModel):
     place: int = Field(default=0, description="Sort key by time, valid even if a counter or a clock was set back.")
     image_type: str
     is_sky: bool = Field(default=True, description="Whether it shows the sky and is not a calibration.")
+    is_spectrum: bool = Field(default=False, description="Whether its pipeline measures a spectrum instead of stars.")
     is_for_focus: bool = Field(default=False, description="Whether its summary shows a focus sweep or a donut pair.")
     physical_filter: str | None = None
     object_name: str | None = None
@@ -168,6 +169,11 @@ class LastImage(NoExtraFieldsModel):
     late_at: datetime = Field(description="Time from which the next image is overdue, UTC.")
     quiet_at: datetime = Field(description="Time from which no image is expected, and the warning ends, UTC.")
     is_archival: bool = Field(default=False, description="Whether it is old data, after which no image is expected.")
+    current_id: int | None = Field(
+        default=None,
+        description="The exposure whose verdict applies: an earlier one while this one is being processed.",
+    )
+    simulated_at: datetime | None = Field(default=None, description="In a simulated night, its time on arrival, UTC.")
 
 
 class NowView(NoExtraFieldsModel):
@@ -186,6 +192,9 @@ class NowView(NoExtraFieldsModel):
         default=None, description="Reason why the next image would not be processed, or why the newest file was not."
     )
     exposure: ExposureView | None = Field(default=None, description="The newest exposure; null in an empty night.")
+    held: ExposureView | None = Field(
+        default=None, description="An earlier exposure, whose final verdict applies until the next is final or overdue."
+    )
     last: LastImage | None = Field(default=None, description="The newest image, and when the next one is overdue.")
     sources: list[BackendHealth] = Field(default_factory=list, description="Availability of Redis and the stores.")
 

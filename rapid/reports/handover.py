@@ -12,6 +12,7 @@ from payloads.night.exposures import begin_utc, measured_transparency
 from payloads.night.models import ReportModel
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.names import short_name_exposure
+from rapid.definitions.exposure.simulated_clock import ClockReading, list_clock_readings, to_night_time
 from rapid.stores.alerts.models import Alert
 from rapid.stores.alerts.store import start_of_observing_day
 from rapid.stores.exclusions.models import Exclusion
@@ -62,6 +63,11 @@ class Handover(ReportModel):
     median_transparency: float | None = None
     min_transparency: Measurement | None = None
     notes: list[LogEntry] = Field(default_factory=list, description="Entries of the night log that have a text.")
+    clock_readings: list[ClockReading] = Field(default_factory=list, exclude=True)
+
+    def format_time(self, time: datetime, pattern: str = "%H:%M") -> str:
+        """Return the time of an alert or a change on the clock of the exposures, which differs in a simulated night."""
+        return to_night_time(time, self.clock_readings).strftime(pattern)
 
 
 def read_exclusions(
@@ -126,7 +132,8 @@ def make_handover(
     return Handover(
         n_detectors=len(camera.detectors),
         n_imported=sum(summary.imported_from is not None for summary in exposures),
-        open_alerts=[alert for alert in alerts if alert.is_open],
+        open_alerts=[alert.as_shown() for alert in alerts if alert.is_open],
+        clock_readings=list_clock_readings(summary.info for summary in exposures),
         exclusions=list(exclusions),
         patterns=_list_pattern_periods(exposures),
         focus_position_mm=_last(

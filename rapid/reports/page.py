@@ -18,8 +18,10 @@ from payloads.night.contact_sheet import (
 )
 from payloads.night.wording import bind_units, format_day, format_duration, format_fwhm, format_minutes, format_percent
 from payloads.verdict.verdict import Judgement
+from rapid.base.text.people import name_person
 from rapid.reports.handover import Handover
 from rapid.reports.report_models import NightReport
+from rapid.stores.exclusions.groups import group_exclusions, name_group
 
 MISSING_VALUE = "–"
 
@@ -58,6 +60,9 @@ _ENVIRONMENT.filters |= {
     "fwhm": format_fwhm,
     "day": format_day,
     "bind_units": bind_units,
+    "person": name_person,
+    "group_exclusions": group_exclusions,
+    "name_group": name_group,
 }
 
 

@@ -215,4 +215,4 @@ def _night_of_raw(raw: QuarantineRecord) -> int:
 
 def _word_for_later(alert: Alert) -> Alert:
     """Return an alert without a verdict's order, because a report is still read after the next exposure."""
-    return alert.as_history() if alert.problem.quantity == "verdict" else alert
+    return alert.as_history() if alert.problem.quantity == "verdict" else alert.as_shown()

@@ -28,6 +28,7 @@ from starlette.exceptions import HTTPException
 
 from rapid.base.http.error_responses import ErrorResponse, ForbiddenError, UnauthorizedError
 from rapid.base.http.scopes import TOKEN_HEADER, ScopeCheck
+from rapid.base.text.people import UNNAMED_TOKEN
 from rapid.documents import FrozenModel
 from rapid.errors import (
     ConfigurationError,
@@ -39,7 +40,6 @@ log = structlog.get_logger()
 MIN_TOKEN_LENGTH = 8
 """Minimum length of a token. A shorter one is probably an empty line or a placeholder."""
 
-UNNAMED_TOKEN = "token"  # noqa: S105 - the owner of a token without a name, not a secret
 ANONYMOUS = "anonymous"
 
 USER_HEADER = "X-Rapid-User"

@@ -59,7 +59,7 @@ class NightStateRequest(NoExtraFieldsModel):
 
 def _make_alert_list(alerts: list[Alert]) -> AlertList:
     """Return a list of alerts, with the number of those that are firing."""
-    return AlertList(alerts=alerts, n_open=sum(alert.is_open for alert in alerts))
+    return AlertList(alerts=[alert.as_shown() for alert in alerts], n_open=sum(alert.is_open for alert in alerts))
 
 
 def alert_routes(reader: EventReader) -> APIRouter:
@@ -98,7 +98,7 @@ def alert_routes(reader: EventReader) -> APIRouter:
     @router.get("/api/alerts/{alert_id}", summary="One alert")
     async def get_alert(alert_id: AlertId) -> Alert:
         """Return an alert with the measurements that raised it."""
-        return await reader.query_results(lambda: alert_store.get(camera.name, alert_id))
+        return await reader.query_results(lambda: alert_store.get(camera.name, alert_id).as_shown())
 
     @router.get("/api/alerts/{alert_id}/picture", summary="The mosaic of an alert's exposure")
     async def get_alert_mosaic(alert_id: AlertId) -> AlertMosaic:

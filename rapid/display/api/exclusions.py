@@ -15,6 +15,7 @@ from rapid.display.api.query_checks import check_detector
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.stores.exclusions.decide import MAX_TARGETS, find_next_exposure_start, parse_targets, parse_validity_time
+from rapid.stores.exclusions.groups import group_exclusions, name_group
 from rapid.stores.exclusions.models import MAX_REASON_LENGTH, Exclusion
 from rapid.stores.exclusions.store import ExclusionStore
 
@@ -27,11 +28,19 @@ class ExclusionView(Exclusion):
     is_active: bool = Field(description="Whether it applies to the next exposure.")
 
 
+class ExclusionGroup(BaseModel):
+    """The CCDs and amplifiers that were excluded in one step."""
+
+    name: str
+    ids: list[int]
+
+
 class ExclusionList(BaseModel):
     """A list of exclusions, and the time at which a change made now would take effect."""
 
     next_exposure: datetime = Field(description="Earliest start of the next exposure, UTC.")
     exclusions: list[ExclusionView]
+    groups: list[ExclusionGroup]
 
 
 class ExclusionRequest(NoExtraFieldsModel):
@@ -65,7 +74,11 @@ def exclusion_routes(reader: EventReader) -> APIRouter:
             ExclusionView(**record.model_dump(), is_active=record.covers(begin) or record.covers(now))
             for record in exclusions
         ]
-        return ExclusionList(next_exposure=begin, exclusions=views)
+        groups = [
+            ExclusionGroup(name=name_group(group), ids=[record.id for record in group])
+            for group in group_exclusions(exclusions)
+        ]
+        return ExclusionList(next_exposure=begin, exclusions=views, groups=groups)
 
     async def announce_change(exclusions: list[Exclusion], action: str) -> None:
         await reader.announce(
@@ -137,12 +150,21 @@ def exclusion_routes(reader: EventReader) -> APIRouter:
             str | None, Query(max_length=64, description="End of the exclusion; default: the next exposure.")
         ] = None,
         undo: Annotated[bool, Query(description="Undo it for all exposures, because it was a mistake.")] = False,
+        group: Annotated[bool, Query(description="Also end the others that were made in the same step.")] = False,
     ) -> ExclusionView:
         """End an exclusion. It stays in the history, with the user who ended it."""
         now = datetime.now(UTC)
         end_time = parse_validity_time(at, "at") if at else get_next_exposure_start(now)
         ended_exclusion = await asyncio.to_thread(
-            store.end, camera.name, exclusion_id, by=user.name, at=end_time, now=now, reason=reason, undo=undo
+            store.end,
+            camera.name,
+            exclusion_id,
+            by=user.name,
+            at=end_time,
+            now=now,
+            reason=reason,
+            undo=undo,
+            with_group=group,
         )
         await announce_change([ended_exclusion], "undone" if undo else "ended")
         return make_view([ended_exclusion], now).exclusions[0]

@@ -9,7 +9,8 @@ from fastapi import APIRouter, Path, Query, Response
 from pydantic import BaseModel, Field
 
 from payloads.verdict.verdict import Judgement
-from rapid.base.http.access import UNNAMED_TOKEN, Author, Principal
+from rapid.base.http.access import Author, Principal
+from rapid.base.text.people import UNNAMED_TOKEN
 from rapid.board.campaign.named_exposures import ExposureLookup
 from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE

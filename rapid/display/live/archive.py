@@ -60,6 +60,8 @@ class NightArchive:
         """Return the current state of the newest exposure."""
         night = self.reader.night
         newest = night.newest
+        last = self.reader.last_image
+        held_id = last.current_id if last is not None and last.current_id != newest else None
         return NowView(
             as_of=self.reader.last_event_id,
             server_time=datetime.now(UTC),
@@ -69,7 +71,8 @@ class NightArchive:
             headline=night.headline,
             problem=night.processing_problem,
             exposure=night.view(newest) if newest is not None else None,
-            last=self.reader.last_image,
+            held=night.view(held_id) if held_id is not None else None,
+            last=last,
             sources=self.reader.backend_health,
         )
 

@@ -109,4 +109,5 @@ async def poll_available_roles(reader: EventReader) -> None:
             reader.set_announced_visits(make_schedule(visits, queue_now_ms=status.now_ms, now=datetime.now(UTC)))
         except StoreError:
             reader.set_available_roles(None)  # The page reports which backend is unavailable.
+        reader.announce_overdue_verdict()
         await asyncio.sleep(reader.settings.heartbeat_s / 2)

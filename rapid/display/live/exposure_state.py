@@ -31,6 +31,8 @@ class LiveBatch:
     """The provisional verdict from the first CCDs, shown until there is a summary."""
     n_provisional_ccds: int = 0
     """Number of CCDs that the provisional verdict is based on."""
+    judged_at: datetime | None = None
+    """When it first had a final verdict, UTC. A late CCD can make a later one provisional again."""
 
     @property
     def is_settled(self) -> bool:

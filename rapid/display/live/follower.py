@@ -217,12 +217,11 @@ class EventFollower:
             log.info("stored night shown while Redis is unavailable", day_obs=self._night.day_obs)
 
     async def _load_metrics(self) -> None:
-        """Load the newest exposure's detector metrics from the store, if the job queue no longer has them."""
-        if (newest := self._night.newest) is None:
-            return
-        if not all(status.metrics for status in self._night.view(newest).detectors if status.state == "finished"):
-            read = partial(self._results.results, newest, camera=self._camera.name, run=self._settings.run)
-            self._night.put_results(await self._reader.query_results(read))
+        """Load the detector metrics that *Now* shows from the store, if the job queue no longer has them."""
+        for shown in filter(None, {self._night.newest, self._night.find_current(datetime.now(UTC))}):
+            if not all(status.metrics for status in self._night.view(shown).detectors if status.state == "finished"):
+                read = partial(self._results.results, shown, camera=self._camera.name, run=self._settings.run)
+                self._night.put_results(await self._reader.query_results(read))
 
     def _record_batch_state(self, batch_state: BatchState, *, at: datetime | None) -> list[LiveDetectorStatus]:
         return self._night.put_exposure(

@@ -16,6 +16,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.names import short_name_exposure
+from rapid.definitions.exposure.simulated_clock import read_clocks
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.display.models import LastImage
@@ -34,6 +35,7 @@ def describe_last_image(
     is_sky: bool,
     earlier: Sequence[Beat] = (),
     visits: Iterable[AnnouncedVisit] = (),
+    current_id: int | None = None,
 ) -> LastImage | None:
     """Return when the next image becomes overdue and when the warning ends; None if ``arrived_at`` is unknown.
 
@@ -53,6 +55,8 @@ def describe_last_image(
         The earlier exposures of the night, oldest first.
     visits
         The announced visits.
+    current_id
+        The exposure whose verdict applies, if that is an earlier one.
     """
     if arrived_at is None:
         return None
@@ -73,6 +77,8 @@ def describe_last_image(
         late_at=arrived_at + overdue_delay,
         quiet_at=arrived_at + max(overdue_delay, min(remaining_night, overdue_delay + MAX_WARNING_DURATION)),
         is_archival=is_archival,
+        current_id=current_id or exposure_id,
+        simulated_at=reading.simulated if (reading := read_clocks(info)) else None,
     )
 
 

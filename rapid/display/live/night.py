@@ -17,6 +17,7 @@ from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, chronological_key, exposure_id_to_day_obs
 from rapid.definitions.exposure.times import as_utc, last_night
 from rapid.display.headline import AvailableRoles, Headline, make_empty_headline
+from rapid.display.live.current_exposure import choose_current_exposure, has_final_verdict
 from rapid.display.live.exposure_state import NO_PIPELINE, LiveExposure
 from rapid.display.live.image_age import make_beat
 from rapid.display.live.metric_catalogue import add_derived_metrics
@@ -91,9 +92,9 @@ class LiveNight:
         """The current time in UTC. An exposure dated later than tomorrow does not start a new night."""
         self.exposures: dict[int, LiveExposure] = {}
         self.hindsight = Hindsight()
+        """The verdicts that rows show in place of the stored ones."""
         self.change_counts: dict[tuple[int, str], int] = {}
         """The change counter that each summary in memory has at least, by exposure and pipeline."""
-        """The verdicts that rows show in place of the stored ones."""
         self._unassigned_raw: QuarantineRecord | None = None
         """The newest quarantined file that cannot be assigned to an exposure."""
         self._ids_with_detector_data: set[int] = set()
@@ -248,6 +249,8 @@ class LiveNight:
         event_time = at or summary.gathered_at
         live_exposure = self._register_update(summary.exposure, event_time, clock_epoch)
         batch = live_exposure.batch(summary.pipeline)
+        if batch.judged_at is None and has_final_verdict(summary):
+            batch.judged_at = event_time
         if batch.summary is not None and batch.summary.version == summary.version:
             added_products = summary.products.keys() - batch.summary.products.keys()
             is_judged_again = (summary.verdict, summary.metrics) != (batch.summary.verdict, batch.summary.metrics)
@@ -300,6 +303,11 @@ class LiveNight:
         if self._newest_id not in self.exposures:  # Cached, because every page requests it.
             self._newest_id = max(self.exposures, default=None, key=self._sort_key)
         return self._newest_id
+
+    def find_current(self, now: datetime) -> int | None:
+        """Return the id of the exposure whose verdict applies."""
+        exposures = (self.exposures[exposure_id] for exposure_id in self.newest_first())
+        return choose_current_exposure(exposures, now=now) or self.newest
 
     @property
     def median_interval_s(self) -> float | None:

@@ -6,7 +6,7 @@
 import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable, Sequence
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 from functools import partial
 from typing import Any, TypeVar
 
@@ -78,6 +78,7 @@ class EventReader:
         self._anonymous_queries = asyncio.Semaphore(MAX_ANONYMOUS_QUERIES)
         self.is_night_loaded = False
         self.announced_visits: Sequence[AnnouncedVisit] = ()
+        self._current_id: int | None = None
 
     @property
     def backend_health(self) -> list[BackendHealth]:
@@ -114,6 +115,7 @@ class EventReader:
             is_sky=live_exposure.main_batch.is_sky,
             earlier=self.night.earlier_beats,
             visits=self.announced_visits,
+            current_id=self.night.find_current(datetime.now(UTC)),
         )
 
     async def query_results(self, query: Callable[[], T]) -> T:
@@ -190,6 +192,7 @@ class EventReader:
         is_newest = len(updates) == 1 and updates[0].row.exposure_id == night.newest
         headline = updates[0].row.headline if is_newest else night.headline
         last_image = self._describe_last_image(headline)
+        self._current_id = None if last_image is None else last_image.current_id
         message = {
             "exposures": [update.model_dump(mode="json") for update in updates],
             "cadence_s": self.cadence_s,
@@ -198,6 +201,13 @@ class EventReader:
             "last": None if last_image is None else last_image.model_dump(mode="json"),
         }
         self.broadcaster.publish(ServerSentEvent.make("exposures", message, event_id=event_id))
+
+    def announce_overdue_verdict(self) -> None:
+        """Tell the browsers if a verdict has stopped applying because the next one is overdue, which raises no event."""
+        previous_id = self._current_id
+        self._current_id = self.night.find_current(datetime.now(UTC))
+        if previous_id not in {None, self._current_id}:
+            self.publish_updates([])
 
     def set_available_roles(self, available_roles: AvailableRoles | None) -> None:
         """Record the available roles, and send changes to the browsers."""

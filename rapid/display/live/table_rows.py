@@ -17,6 +17,8 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.names import name_exposure, short_name_exposure
 from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.pipeline.store import find_pipeline_kind
+from rapid.definitions.pipeline_kinds import PipelineKind
 from rapid.display.headline import (
     AvailableRoles,
     describe_missing_detectors,
@@ -116,6 +118,7 @@ def make_row(
         place=time_order,
         image_type=main_batch.image_type,
         is_sky=main_batch.is_sky,
+        is_spectrum=find_pipeline_kind(main_batch.pipeline) is PipelineKind.SPECTRUM,
         is_for_focus=summary is not None and is_for_focus(summary),
         is_single_file=metadata.single_file_name is not None,
         begin=header_values.get("begin"),

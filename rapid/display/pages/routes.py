@@ -21,6 +21,7 @@ from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.store import load_camera, load_guesses
 from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.exposure.simulated_clock import list_clock_readings
 from rapid.definitions.exposure.times import leap_seconds
 from rapid.definitions.patterns import VisitMode
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -32,6 +33,9 @@ from rapid.display.settings import DisplaySettings
 from rapid.errors import NotFoundError, RapidError
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import IMPORTED_PIPELINE, QuarantineRecord, Scalar
+
+PAGES_IN_COMPUTER_TIME = frozenset({"cameras", "campaigns", "cluster", "requests"})
+"""The pages that keep this computer's clock during a simulated night. Engineers compare their times with logs."""
 
 MISSING_VALUE_TEXT = "—"
 
@@ -230,10 +234,16 @@ class PageRenderer:
                 as_of=initial_state.as_of,
                 heartbeat_s=self._settings.heartbeat_s,
                 last=initial_state.last,
+                clock_readings=None if name in PAGES_IN_COMPUTER_TIME else self._list_clock_readings(),
                 **script_data,
             ),
             **(template_data or {}),
         )
+
+    def _list_clock_readings(self) -> list[list[str]]:
+        exposures = self._archive.reader.night.exposures.values()
+        readings = list_clock_readings(exposure.main_batch.info for exposure in exposures)
+        return [[time.isoformat() for time in reading] for reading in readings]
 
 
 def page_routes(archive: NightArchive) -> APIRouter:
@@ -254,15 +264,13 @@ def page_routes(archive: NightArchive) -> APIRouter:
     @router.get("/now")
     async def now() -> Response:
         view = await archive.now_without_expired()
-        row = view.exposure.row if view.exposure is not None else None
+        shown = view.held or view.exposure
+        row = shown.row if shown is not None else None
         metrics = row.metrics if row is not None else {}
-        tiles = [
-            (tile, format_tile_value(tile, metrics))
-            for tile in archive.camera_view.tiles[choose_tile_set(view.exposure)]
-        ]
+        tiles = [(tile, format_tile_value(tile, metrics)) for tile in archive.camera_view.tiles[choose_tile_set(shown)]]
         template_data = {
             "row": row,
-            "headline": view.headline,
+            "headline": row.headline if row is not None else view.headline,
             "problem": view.problem,
             "n_guesses": n_guessed_camera_values,
             "tiles": tiles,

@@ -193,6 +193,10 @@ class Alert(FrozenModel):
         """Return the alert with its action in the past tense."""
         return self.model_copy(update={"trouble": self.problem.as_history()})
 
+    def as_shown(self) -> "Alert":
+        """Return the alert for a reader. Whoever has acknowledged it has taken on its action, which is then history."""
+        return self.as_history() if self.acknowledged_by else self
+
     def reopened(self, problem: AlertCondition, *, now: datetime) -> "Alert":
         """Return the alert firing again, with the severity of the relapse."""
         changes = {"trouble": problem, "over_at": None, "resolution": None, "reopened_at": now, "raised_at": now}

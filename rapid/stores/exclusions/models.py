@@ -15,6 +15,9 @@ from rapid.errors import FieldError, RefusedError
 MAX_REASON_LENGTH = 500
 MAX_NAME_LENGTH = 200
 
+GROUP_FIELDS = ("camera", "author", "reason", "created_at", "valid_from", "valid_to", "ended_at")
+"""The fields that exclusions share if they were made in one step, and none has been ended alone."""
+
 UNPRINTABLE = re.compile(r"[\x00-\x1f\x7f]")
 
 

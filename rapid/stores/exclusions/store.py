@@ -14,6 +14,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError
 from rapid.stores.exclusions.decide import ExcludedComponents, begin_utc, check_reason, choose_excluded
 from rapid.stores.exclusions.models import (
+    GROUP_FIELDS,
     MAX_NAME_LENGTH,
     EndedAlreadyError,
     ExcludedAlreadyError,
@@ -82,6 +83,7 @@ class ExclusionStore(SqlStore):
         now: datetime,
         reason: str = "",
         undo: bool = False,
+        with_group: bool = False,
     ) -> Exclusion:
         """End an exclusion, or undo it for all exposures.
 
@@ -92,6 +94,8 @@ class ExclusionStore(SqlStore):
             it.
         now
             The time that is recorded in the history.
+        with_group
+            Also end the others that were made in the same step.
 
         Raises
         ------
@@ -111,9 +115,10 @@ class ExclusionStore(SqlStore):
             exclusion = _row_to_exclusion(stored)
             _check_not_ended(exclusion, at, undo=undo)
             end = exclusion.valid_from if undo else max(at, exclusion.valid_from)
+            key_fields = GROUP_FIELDS if with_group else ("id",)
             connection.execute(
                 schema.exclusion.update()
-                .where(_COLUMNS.id == exclusion_id)
+                .where(*(_COLUMNS[name] == getattr(stored, name) for name in key_fields))
                 .values(
                     valid_to=to_naive_utc(end),
                     ended_by=by[:MAX_NAME_LENGTH],

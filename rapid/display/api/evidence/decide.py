@@ -65,6 +65,7 @@ def decide_evidence(
     )
     # The other variants advise a measurement first. Verdicts of early releases have no variant.
     advises_move = any(cause.kind is CauseKind.FOCUS and cause.variant in {"move", ""} for cause in actionable_causes)
+    advises_move = advises_move and not verdict.is_provisional
     return EvidenceView(
         kind=kind,
         checks=list(verdict.checks),

@@ -101,6 +101,8 @@ def open_page(browser: Browser, serve: object, request: pytest.FixtureRequest) -
             wait_until_caught_up(request.getfixturevalue("url"), request.getfixturevalue("stage"))
         page = browser.new_page(viewport={"width": width, "height": height}, **options)
         page.set_default_timeout(1000 * TIMEOUT_S)
+        if "#token=" in address:  # The user has already given a name.
+            page.add_init_script("sessionStorage.setItem('rapid.name', 'ann')")
         opened.append((page, PageRecorder(page), may_complain))
         page.goto(address, wait_until="domcontentloaded")
         return page

@@ -381,13 +381,13 @@ def test_several_detectors_or_one_amplifier_are_excluded(open_control, exclusion
     assert exclusions.history(stage.camera.name) == []
     page.locator("#x-to").fill("2090-01-01")
     page.locator("#x-apply").click()
-    expect(page.locator("#off tbody tr")).to_have_count(2)
+    expect(page.locator("#off .state")).to_have_text(["R22_S00, R22_S01"])
     expect(page.locator("#chosen")).to_contain_text("Click CCDs")
     click_detector(page, stage, "R22_S22")
     page.locator("#x-amp").select_option("C05")
     page.locator("#x-reason").fill("dead")
     page.locator("#x-apply").click()
-    expect(page.locator("#off tbody tr")).to_have_count(3)
+    expect(page.locator("#off tbody tr")).to_have_count(2)
     assert {item.name for item in exclusions.history(stage.camera.name)} == {"R22_S00", "R22_S01", "R22_S22/C05"}
     centre(page, stage, "R22_S22")
     expect(page.locator(".tip")).to_contain_text("amplifier C05 excluded: dead (ann (token))")

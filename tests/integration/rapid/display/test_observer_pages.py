@@ -9,6 +9,8 @@ from pydantic import SecretStr
 
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, Verdict
+from rapid.stores.alerts.models import AlertCondition
+from rapid.stores.alerts.store import AlertStore
 from rapid.stores.nightlog.store import NightLog
 from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, make_jpeg
@@ -72,7 +74,7 @@ def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, shared_url)
         is_phone = width < 500
         page = open_page(f"{shared_url}/?exposure={FIRST + DEFOCUS}", width=width, height=height)
         expect(page).to_have_title(re.compile("^✕ Bad · 000005"))
-        expect(page.locator("#last-hour" if is_phone else "#mosaic")).to_be_in_viewport(ratio=1)
+        expect(page.locator("#mosaic")).to_be_in_viewport(ratio=0.7 if is_phone else 1)
         expect(page.locator("#seq")).to_be_in_viewport(ratio=0.95)
         expect(page.locator("#nav-system summary")).to_be_in_viewport(ratio=1)
         page.wait_for_function(
@@ -231,3 +233,65 @@ def test_links_have_a_date_only_on_the_page_of_one_night(shared_url, name):
 
     assert get_night_link(f"/{name}") == "/night"
     assert get_night_link(f"/{name}/{DAY_OBS}") == f"/night/{DAY_OBS}"
+
+
+def test_the_handover_names_the_person_and_has_an_acknowledged_order_as_history(open_page, stage, url):
+    problem = AlertCondition(
+        key="dead_amplifiers", severity="warning", text="C00 is dead. Report it.", action="Report it."
+    )
+    AlertStore(stage.results.engine).reconcile(stage.camera.name, [problem], now=stage.now)
+    page = open_page(f"{url}/alerts")
+    page.goto(f"{url}/handover#token={TOKEN}")
+    expect(page.locator("#handover-alerts")).to_contain_text("C00 is dead. Report it.")
+
+    page.get_by_role("button", name="Acknowledge").click()
+    page.locator("#token-name").fill("Night observer")
+    page.get_by_role("button", name="Continue").click()
+    expect(page.locator("#handover-alerts")).to_contain_text("acknowledged by Night observer.")
+    expect(page.locator("#handover-alerts")).to_contain_text("C00 is dead. The advice at the time was “Report it.”")
+
+
+def test_one_exclusion_is_one_entry_with_one_button(open_page, url):
+    headers = {"Authorization": f"Bearer {TOKEN}"}
+    for targets in ([f"R22_S12/C0{number}" for number in range(8)], ["R22_S20"]):
+        body = {"targets": targets, "reason": "dead"}
+        httpx.post(f"{url}/api/exclusions", json=body, headers=headers, timeout=TIMEOUT_S).raise_for_status()
+    page = open_page(f"{url}/handover#token={TOKEN}")
+    expect(page.locator("#handover-exclusions b")).to_have_text(["R22_S12 C00–C07", "R22_S20"])
+
+    page.goto(f"{url}/control")
+    for part, remaining in (("R22_S12/C07", ["R22_S12 C00–C06", "R22_S20"]), ("all 7", ["R22_S20"])):
+        expect(page.locator("#off button")).to_have_count(2)
+        page.locator("#off button").first.click()
+        page.locator("#end-part").select_option(label=part)
+        page.locator("dialog .primary").click()
+        expect(page.locator("#off .state")).to_have_text(remaining)
+
+
+def test_a_spectrum_comes_first_and_has_no_panels_for_stars(open_page, stage, serve):
+    stage.products.put("mosaic.jpg", make_jpeg(1), content_type="image/jpeg")
+    products = {"mosaic": "mosaic.jpg", "spectrum_plot": "mosaic.jpg"}
+    metrics = {"spectrum_rate_e_per_s_median": 512.5}
+    write_summary(stage, 1, pipeline="spectrum", metrics=metrics, products=products)
+    url = serve(stage.settings)
+    page = open_page(f"{url}/night/{DAY_OBS}", width=1366, height=768)
+    expect(page.locator("#table")).to_contain_text("512.5")
+    for path in ("/exposure/", "/?exposure="):
+        page.goto(f"{url}{path}{FIRST + 1}")
+        expect(page.locator("#spectrum img")).to_be_in_viewport(ratio=1)
+    expect(page.locator("#evidence-kinds button:visible")).to_have_text(["Checks"])
+
+
+@pytest.mark.parametrize("is_simulated", [True, False])
+def test_only_a_simulated_night_shows_its_alerts_on_the_clock_of_its_exposures(open_page, stage, serve, is_simulated):
+    now = stage.now
+    info = {"simulated": is_simulated, "arrived_at": now.isoformat(), "observed_at": "2020-11-21T03:10:00+00:00"}
+    write_summary(stage, 1, info=info)
+    problem = AlertCondition(key="cloud", severity="warning", text="Cloud.")
+    AlertStore(stage.results.engine).reconcile(stage.camera.name, [problem], now=now)
+
+    page = open_page(f"{serve(stage.settings)}/handover")
+    expected = "03:10" if is_simulated else f"{now:%H:%M}"
+    expect(page.locator("#handover-alerts")).to_contain_text(f"Raised at {expected} UTC")
+    expect(page.locator(".period")).to_contain_text(f"raised {expected} UTC")
+    expect(page.locator("#clock-name")).to_have_text("simulated" if is_simulated else "UTC")

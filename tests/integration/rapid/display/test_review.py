@@ -92,7 +92,7 @@ def test_keys_grade_and_undo_and_a_suggested_limit_applies_only_when_accepted(op
     page.keyboard.press("b")
     expect(page.locator(".star-card[data-mark=bad]")).to_have_count(3)
     expect(page.locator("#limit-suggestion")).to_contain_text(re.compile("FWHM.* would reject 4 of 12 exposures"))
-    assert {entry.author for entry in NightLog(stage.results.engine).entries("LATISS")} == {"observer"}
+    assert {entry.author for entry in NightLog(stage.results.engine).entries("LATISS")} == {"ann (token)"}
     assert count_bad(url) == 3
     page.get_by_role("button", name="Try it").click()
     page.get_by_role("button", name="Apply to this and later nights").click()

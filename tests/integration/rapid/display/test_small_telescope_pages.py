@@ -58,6 +58,7 @@ def test_one_ccd_has_the_image_of_a_calibration_in_place_of_a_focal_plane(open_p
     write_bias(stage, 1, is_bad=False)
     page = open_page(f"{serve(stage.settings)}/calibrations", may_complain=True)  # This exposure has no raw.
     expect(page.locator("#calib-picture")).to_contain_text("There is no image of this calibration.")
+    page.get_by_text("Values and limits of all tests").click()
     expect(page.locator("#detail .tests")).to_be_visible()
     expect(page.locator("#zoom")).to_be_hidden()
 

@@ -54,8 +54,6 @@ def test_a_verdict_appears_large_and_a_click_shows_its_evidence(open_page, stage
     expect(dialog).to_contain_text(CauseKind.FOCUS.spec.meaning)
     page.keyboard.press("Escape")
     expect(dialog).to_have_count(0)
-    stage.post(2)
-    expect(page.locator("#verdict-before")).to_contain_text("Previous, 000001: Bad: 1.6″")
 
 
 @pytest.mark.browser
@@ -382,13 +380,15 @@ def test_the_first_ccd_gives_a_provisional_verdict_and_the_layout_does_not_shift
     expect(page.locator("#verdict .word")).to_have_text("Good")
     at_first = positions()
     stage.post(2)
-    expect(page.locator("#seq")).to_have_text("000002")
-    expect(page.locator("#mosaic-note")).to_have_text("still showing 000001")
+    expect(page.locator("#verdict-progress")).to_contain_text("000002")
     expect(page.locator("#mosaic img")).to_be_visible()
     assert positions() == at_first
     stage.finish([0], metrics=stars)
+    expect(page.locator("#verdict-progress")).to_contain_text("1 of 9 CCDs")
+    page.keyboard.press("ArrowRight")
     expect(page.locator("#verdict .word")).to_have_text("Checking (provisional)")
     expect(page.locator("#verdict .reason")).to_have_text("1 of 9 CCDs so far.")
+    expect(page.locator("#mosaic-note")).to_have_text("still showing 000001")
     assert positions() == at_first
     stage.finish(range(1, 9), metrics=stars)
     gather(stage, blurred())

@@ -12,6 +12,7 @@ import {
 import { boot, el, getJSON, setText } from "../shared/dom.js";
 import { find } from "../shared/find.js";
 import { startLive } from "../shared/live.js";
+import { toNightTime } from "../shared/simulated_clock.js";
 import { makeAlertButtons } from "../widgets/alert_list.js";
 import { analysisReport, valueText } from "../widgets/analysis.js";
 import { colours, Plot } from "../widgets/plot.js";
@@ -35,7 +36,11 @@ const makeRow = (cells) =>
 /** @param {Alert} alert */
 function showReadings({ trouble, begun_at: start }) {
   const numeric = trouble.readings.filter(({ value }) => typeof value === "number");
-  const points = numeric.map(({ at, value }) => ({ x: Date.parse(at), y: value, tip: [valueText(value)] }));
+  const points = numeric.map(({ at, value }) => ({
+    x: toNightTime(Date.parse(at)),
+    y: value,
+    tip: [valueText(value)],
+  }));
   const limits = trouble.limits.map((y) => ({
     name: "limit",
     shape: "line",
@@ -46,7 +51,7 @@ function showReadings({ trouble, begun_at: start }) {
   plot.y.title = trouble.quantity;
   plot.show({
     series: [...limits, { name: trouble.quantity, shape: "dot", colour: colours().blue, points }],
-    marks: [{ x: Date.parse(start), label: "alert", dashed: true, inside: !trouble.exposure_id }],
+    marks: [{ x: toNightTime(Date.parse(start)), label: "alert", dashed: true, inside: !trouble.exposure_id }],
   });
   setText(
     find("#quantity"),

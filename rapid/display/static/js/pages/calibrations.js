@@ -11,6 +11,7 @@ import { showTrend, startTrends } from "../widgets/trends.js";
 import { SIGNS, VerdictPlane, wordOf } from "../widgets/verdictplane.js";
 import { showCalibPicture } from "../widgets/calib_picture.js";
 import { testTitle } from "../shared/titles.js";
+import { formatMinute } from "../shared/simulated_clock.js";
 
 const data = boot();
 const query = new URLSearchParams(location.search);
@@ -19,6 +20,7 @@ const followsNow = !query.get("day");
 let night = { subjects: [] };
 let chosen = query.get("of"); // "exposure:pipeline"
 let matrix = null;
+let wasOpened = false; // The table of tests is folded if all have passed, until the user opens it.
 const onlyCcd = data.camera.detectors.length === 1 ? data.camera.detectors[0].id : null;
 let detector = onlyCcd ?? (query.has("detector") ? Number(query.get("detector")) : null);
 
@@ -130,12 +132,12 @@ async function pickDetector(id) {
     `${test.outcome === "pass" ? "" : `${SIGNS[test.outcome]} `}${test.value === null ? DASH : significant(test.value)}${test.value !== null && test.note && test.uncertainty ? ` ± ${significant(test.uncertainty)}` : ""}`) : el("td", { class: "num" }, ""));
   box.replaceChildren(
     el("header", {}, el("h2", {}, `${onlyCcd === null ? found.name : "Tests of the"} ${title(found.subject)} ${found.subject.short_name}`), word(plane.cells.get(id)?.outcome ?? found.outcome), el("a", { href: `/exposure/${exposure}?detector=${id}` }, "Open the exposure"), close),
-    found.tests.length ? el("div", { class: "scroll", tabindex: 0 }, el("table", { class: "grid tests" },
+    found.tests.length ? el("details", { open: onlyCcd === null || amps.length < 2 || found.outcome !== "pass" || wasOpened }, el("summary", { onclick: () => { wasOpened = !$("details", box).open; } }, "Values and limits of all tests"), el("div", { class: "scroll", tabindex: 0 }, el("table", { class: "grid tests" },
       el("thead", {}, el("tr", {}, el("th", { scope: "col" }, "Test"), el("th", { scope: "col" }, "Limit"), el("th", { scope: "col", class: "num" }, "CCD"), amps.map((amp) => el("th", { scope: "col", class: "num" }, amp)))),
       el("tbody", {}, names.map((test) => {
         const any = found.tests.find((one) => one.test === test);
         return el("tr", {}, el("th", { scope: "row", title: `${test} in a file of thresholds` }, any.unit ? `${testTitle(test)} [${any.unit}]` : testTitle(test)), el("td", { class: "dim", title: any.reason }, any.error && any.warn && any.error !== any.warn ? `${any.error}; warns unless ${any.warn}` : any.error ?? any.warn ?? ""), cell(at.get(` ${test}`)), amps.map((amp) => cell(at.get(`${amp} ${test}`))));
-      })))) : el("p", { class: "dim" }, "This CCD was not verified."),
+      }))))) : el("p", { class: "dim" }, "This CCD was not verified."),
     ...Object.entries(found.excluded).map(([amp, reason]) => el("p", { class: "dim" }, `${amp} is excluded: ${reason}`)));
 }
 
@@ -180,7 +182,7 @@ function showMasters() {
 
 /** Validity is in the exposures' own time, TAI. */
 const shownTai = (iso) => new Date(taiMs(iso)).toISOString().slice(0, 16).replace("T", " ");
-const shownTime = (iso) => new Date(utcMs(iso)).toISOString().slice(0, 16).replace("T", " ");
+const shownTime = (iso) => formatMinute(utcMs(iso));
 
 function mastersOf(group) {
   const all = (action, title, which) => (which.length ? el("button", { type: "button", "aria-label": `${title} these ${group.kind} calibs`, onclick: () => orderAll(action, group, which) }, `${title} ${which.length === 1 ? "it" : `all ${which.length}`}…`) : null);

@@ -10,6 +10,7 @@ import { gently } from "../shared/live.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showSources } from "../shared/stream.js";
 import { changeSourceTitle, pluralize } from "../shared/titles.js";
+import { toNightTime } from "../shared/simulated_clock.js";
 
 const data = boot();
 const camera = { ...data.camera, amps: data.amps };
@@ -152,7 +153,7 @@ function paintAll(ids) {
 function showControl(document_) {
   control = document_;
   const { version, changed_by: by, changed_ms: ms, reason } = control;
-  const when = ms ? `${new Date(ms).toISOString().slice(0, 10)} ${clock(ms)} UTC` : "";
+  const when = ms ? `${new Date(toNightTime(ms)).toISOString().slice(0, 10)} ${clock(ms)} UTC` : "";
   $("#in-force").replaceChildren(...(version ? [el("b", {}, `version ${version}`), ` set by ${by}, ${when}`, reason ? ` “${reason}”` : ""] : [el("b", {}, "defaults"), " never changed"]));
   form.show(control);
 }
@@ -201,7 +202,7 @@ async function showLog() {
     el("thead", {}, el("tr", {}, ["Version", "Time (UTC)", "Author", "Source", "Change", "Reason"].map((title, at) => el("th", { class: at ? "" : "num" }, title)))),
     el("tbody", {}, entries.length ? entries.map((entry) => el("tr", {},
       el("td", { class: "num" }, String(entry.version)),
-      el("td", {}, `${new Date(entry.changed_ms).toISOString().slice(0, 10)} ${clock(entry.changed_ms)}`),
+      el("td", {}, `${new Date(toNightTime(entry.changed_ms)).toISOString().slice(0, 10)} ${clock(entry.changed_ms)}`),
       el("td", {}, entry.changed_by), el("td", {}, changeSourceTitle(entry.door)),
       el("td", { class: "changes" }, Object.keys({ ...entry.before, ...entry.after }).map((field) => el("div", {}, el("span", { class: "dim", title: field }, `${form.titleOf(field)} `), `${word(entry.before[field])} → `, el("b", {}, word(entry.after[field]))))),
       el("td", {}, entry.reason))) : el("tr", {}, el("td", { colspan: 6, class: "dim" }, "Nothing has been changed yet: the defaults apply."))));

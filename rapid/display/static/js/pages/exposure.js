@@ -30,6 +30,7 @@ import { evidence, markOutdated, showVerdict } from "../widgets/verdict.js";
 import { PICTURE_KEYS } from "../viewer/keys.js";
 import { Viewer } from "../viewer/viewer.js";
 import { describeMetric, detectorStateTitle, fieldTitle, pluralize, productTitle, stepTitle } from "../shared/titles.js";
+import { showSpectrum } from "../widgets/spectrum_panel.js";
 
 const data = boot();
 const { camera } = data;
@@ -59,7 +60,7 @@ function showOverview() {
   const count = (title, value, unit, why, state) => el("div", { title: why, "data-state": state }, el("h2", {}, title), el("b", {}, value, unit && el("small", {}, ` ${unit}`)));
   const tiles = camera.tiles[row.is_sky ? "sky" : "calibration"];
   const numbers = tiles.map((tile) => [tile, tile.keys.map((key) => row.metrics[key]).find((value) => typeof value === "number")])
-    .filter(([tile, value]) => !(tile.is_optional || tile.id === "focus" || isImported(row)) || value !== undefined)
+    .filter(([tile, value]) => !(tile.is_optional || tile.id === "focus" || row.is_spectrum || isImported(row)) || value !== undefined)
     .map(([tile, value]) => count(tile.title, shownNumber(value, tile), value === undefined ? "" : shownUnit(tile),
       value === undefined && row.version ? (tile.needs ? `needs ${tile.needs}` : "not measured") : "", stateOf(tile, value ?? null, row.headline)?.state));
   const state = el("div", {}, el("h2", {}, "CCDs"), el("b", { class: "state", "data-state": row.state }, `${row.n_finished}/${row.n_expected + row.not_read_out.length}`),
@@ -87,7 +88,8 @@ for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEvent
 function showPicture() {
   if (isImported(view.row)) return;
   viewer.show(view.products, view.row);
-  psf.show(view.products, view.row.faults).catch((error) => setText($("#psf-note"), error.message));
+  showSpectrum(view);
+  if (!view.row.is_spectrum) psf.show(view.products, view.row.faults).catch((error) => setText($("#psf-note"), error.message));
   showPlots($("#plots"), view.products);
   const table = view.products?.visit_summary;
   $("#visit-summary").hidden = !table;

@@ -1,4 +1,4 @@
-// The page that is open all night: the newest exposure, unless the user stepped back.
+// The page that is open all night: the newest final verdict, unless the user stepped back.
 
 import { sparkline, whenOf } from "../widgets/charts.js";
 import { $, below, boot, el, getJSON, go, hideTip, paintable, setText, theme } from "../shared/dom.js";
@@ -16,7 +16,7 @@ import { gently } from "../shared/live.js";
 import { startShell } from "../shared/shell.js";
 import { LiveStream, showHeld, showSources } from "../shared/stream.js";
 import { explainTile, showTile } from "../widgets/tiles.js";
-import { explainVerdict, insteadOf, markOutdated, showBefore, showVerdict } from "../widgets/verdict.js";
+import { explainVerdict, insteadOf, markOutdated, showVerdict } from "../widgets/verdict.js";
 import { currentHeadline } from "../shared/advice.js";
 import { withOverride } from "../shared/override.js";
 import { EvidencePanel } from "../widgets/evidence_panel.js";
@@ -25,6 +25,8 @@ import { isImported, markImported } from "../shared/imported.js";
 import { learnName } from "../shared/exposure_names.js";
 import { mountLastHour } from "../widgets/last_hour.js";
 import { isSweep } from "../widgets/timeline_data.js";
+import { showProgress } from "../widgets/progress_line.js";
+import { showSpectrum } from "../widgets/spectrum_panel.js";
 
 const TREND_MS = 30 * 60_000;
 const LONG_S = 120; // a later change comes from a late CCD or repeated work, and is not the processing time
@@ -34,7 +36,9 @@ const camera = data.camera;
 
 let rows = new Map(); // by exposure id: the shown night
 let order = []; // the same, oldest first
-let shown = data.now.exposure; // what is on the page
+let shown = data.now.held ?? data.now.exposure; // what is on the page
+let currentId = shown?.row.exposure_id; // the exposure whose verdict applies
+const coming = new Map(); // by id: the later exposures, so that each can be shown without a request
 let follows = true;
 let dayObs = data.now.day_obs; // the shown night
 let newestNight = dayObs;
@@ -118,7 +122,7 @@ function showHeader() {
   $("#facts").replaceChildren(row ? el("b", {}, row.image_type.toUpperCase()) : "", " ", facts.filter(Boolean).join(" · "), fileName ? el("bdi", { class: "file" }, fileName) : "");
   $("#facts").title = $("#facts").textContent;
   markImported(shown);
-  $("main").toggleAttribute("data-starless", Boolean(row && !row.is_sky));
+  $("main").toggleAttribute("data-starless", Boolean(row && (!row.is_sky || row.is_spectrum)));
   $(".crumbs").classList.toggle("no-exposure", !row);
   showHeld(!follows);
 }
@@ -128,7 +132,6 @@ function showJudgement() {
   const old = follows && stream && shown ? lastTooOld(Date.now() + stream.offsetMs) : null;
   showVerdict(old ? insteadOf(said, shown.row, old) : said, problem, shown?.row);
   markOutdated(shown?.row);
-  showBefore(order, old ? null : shown?.row);
   showObserver(shown?.row, observed);
   evidence.show(shown);
 }
@@ -145,12 +148,19 @@ function showTiles() {
   }
   const row = shown?.row;
   boxes.forEach((box, at) => {
-    box.hidden = (tiles[at].is_optional || isImported(row) || (tiles[at].id === "focus" && (isSingleCcd || order.some((one) => one.version)))) && !isMeasured(tiles[at]);
-    const needs = order.some((one) => one.metrics.star_focus_offset_um) && tiles[at].id === "focus" ? "" : tiles[at].needs; // stars can tell the focus too
-    showTile(box, { ...tiles[at], needs }, row, camera.goals);
+    box.hidden = isLeftOut(tiles[at], row);
+    showTile(box, tiles[at], row, camera.goals);
   });
   $("#tiles").style.setProperty("--n-tiles", boxes.filter((box) => !box.hidden).length);
   showPipeline(row);
+}
+
+function isLeftOut(tile, row) {
+  if (firstOf(row?.metrics, tile.keys) !== null) return false;
+  if (row?.is_spectrum && tile.id !== "seeing" && tile.id !== "transparency") return true;
+  // Stars give the defocus only where it stands out, whereas wavefront sensors measure it in every exposure.
+  if (tile.id === "focus") return (isSingleCcd || order.some((one) => one.version)) && !(row?.pipelines.length > 1 && isMeasured({ keys: ["wavefront_focus_offset_um"] }));
+  return (tile.is_optional || isImported(row)) && !isMeasured(tile);
 }
 
 /** Whether any exposure of the night has a tile's number; other tiles are hidden. */
@@ -208,14 +218,15 @@ const paintTrends = paintable($("#tiles canvas"), () => {
 
 function showNight() {
   timeline.show(order.map((row) => ({ ...row, headline: withOverride(row.headline, observed[row.exposure_id]) })), shown?.row ?? null);
-  showBefore(order, shown?.row);
+  showProgress(follows && shown ? order.filter((row) => row.place > rows.get(shown.row.exposure_id)?.place) : []);
   setText($("#night-note"), nightError ?? (order.length ? `${order.length} exposure${order.length === 1 ? "" : "s"}` : ""));
   paintTrends();
 }
 
 function showMosaic() {
   const products = shown?.products ?? {};
-  const closeUps = Object.entries(products).filter(([name]) => ["spectrum_plot", "brightest_star_plot"].includes(name));
+  const closeUps = Object.entries(products).filter(([name]) => name === "brightest_star_plot");
+  showSpectrum(shown);
   if (isSingleCcd) showPlots($("#close-ups"), Object.fromEntries(closeUps));
   const hasBoth = Boolean(products.mosaic_calibrated);
   const name = kind === "mosaic_calibrated" && hasBoth ? kind : mosaicOf(products);
@@ -262,7 +273,6 @@ function showAll() {
 // ---- what happens -------------------------------------------------------------------------------
 
 function take(updates) {
-  let fresh = null;
   updatesDuringRequest?.push(...updates);
   for (const update of updates) {
     const { row } = update;
@@ -272,44 +282,48 @@ function take(updates) {
       getJSON(`/api/nights/${dayObs}`).then(({ twilight }) => timeline.annotate({ twilight, notes: [] }), failNight);
     }
     learn(row);
-    if (row.day_obs !== dayObs) continue;
-    if (shown && row.exposure_id === shown.row.exposure_id) merge(update);
-    else if (follows && (!shown || row.day_obs > shown.row.day_obs || row.place > shown.row.place)) fresh = update;
+    if (update.is_new) coming.set(row.exposure_id, { info: {}, products: {}, detectors: [], summaries: [] });
+    if (coming.has(row.exposure_id)) apply(coming.get(row.exposure_id), update);
+    if (row.exposure_id === shown?.row.exposure_id) merge(update);
   }
   sortRows();
-  if (fresh) {
+  const fresh = coming.get(currentId);
+  for (const id of coming.keys()) if (!(rows.get(id)?.place > rows.get(currentId)?.place)) coming.delete(id);
+
+  const isBehind = follows && currentId && currentId !== shown?.row.exposure_id;
+  if (isBehind && fresh) {
     asked += 1; // A reply that is still on its way shows an older exposure.
-    shown = { row: fresh.row, info: fresh.info ?? {}, products: fresh.products ?? {}, detectors: fresh.cells, summaries: [] };
-    if (!fresh.is_new) step(fresh.row.exposure_id, { hold: false }); // the exposure began before this page was loaded
-    showAll();
-  } else {
-    showJudgement();
-    showNight();
+    shown = fresh;
+    return showAll();
   }
+  if (isBehind && currentId !== askedId) step(currentId); // The exposure began before this page was loaded.
+  if (!isBehind) showJudgement();
+  return showNight();
 }
 
-function merge(update) {
-  const zenith = shown.row.zenith_deg;
-  shown.row = update.row;
-  if (update.row.zenith_deg !== zenith) frame.show(update.row);
-  if (update.info) shown.info = update.info;
-  const cells = new Map(shown.detectors.map((cell) => [cell.detector, cell]));
+/** Apply an update to the data of an exposure, and return the cells that have changed. */
+function apply(view, update) {
+  const cells = new Map(view.detectors.map((cell) => [cell.detector, cell]));
   for (const cell of update.cells) {
     // Cells of builds or guiders must not replace those of the shown pipeline.
     const known = cells.get(cell.detector);
     if (!known || known.pipeline === cell.pipeline || cell.pipeline === update.row.pipeline) cells.set(cell.detector, cell);
   }
-  shown.detectors = [...cells.values()];
+  Object.assign(view, { row: update.row, info: update.info ?? view.info, products: update.products ?? view.products, detectors: [...cells.values()] });
+  return update.cells.filter((cell) => cells.get(cell.detector) === cell);
+}
+
+function merge(update) {
+  const zenith = shown.row.zenith_deg;
+  const changed = apply(shown, update);
+  if (update.row.zenith_deg !== zenith) frame.show(update.row);
   const before = menu.key;
   menu.offer(shown.detectors, shown.row.image_type);
   if (menu.key !== before) plane.quantity = menu.key ? quantityOf(menu.key, camera) : null;
   plane.faults = update.row.faults;
-  plane.update(update.cells.filter((cell) => cells.get(cell.detector) === cell));
+  plane.update(changed);
   drawLegend($("#legend"), shown.detectors, menu.key, plane.faults);
-  if (update.products) {
-    shown.products = update.products;
-    showMosaic();
-  }
+  if (update.products) showMosaic();
   showHeader();
   showJudgement();
   showTiles();
@@ -317,15 +331,16 @@ function merge(update) {
 
 /** Stay at an exposure although newer ones come; or follow the newest one again. */
 function hold(exposureId) {
-  const newest = order[order.length - 1]?.exposure_id;
-  follows = exposureId === newest && dayObs === newestNight;
+  follows = exposureId === currentId && dayObs === newestNight;
   step(exposureId);
 }
 
 let asked = 0;
+let askedId = null;
 let updatesDuringRequest = null; // The reply to a request may be older than these, so they are applied to it again.
 async function step(exposureId) {
   asked += 1;
+  askedId = exposureId;
   const mine = asked;
   const updates = [];
   updatesDuringRequest = updates;
@@ -345,7 +360,7 @@ async function step(exposureId) {
   } catch (error) {
     setText($("#night-note"), error.message);
   } finally {
-    if (updatesDuringRequest === updates) updatesDuringRequest = null;
+    if (updatesDuringRequest === updates) updatesDuringRequest = askedId = null;
   }
 }
 
@@ -358,9 +373,8 @@ function walk(by) {
 function live() {
   follows = true;
   asked += 1; // an exposure on its way is no longer wanted
-  const newest = order[order.length - 1];
   if (dayObs !== newestNight) reload();
-  else if (newest && newest.exposure_id !== shown?.row.exposure_id) step(newest.exposure_id);
+  else if (currentId && currentId !== shown?.row.exposure_id) step(currentId);
   else {
     history.replaceState(null, "", addressOf(null));
     showHeader();
@@ -405,7 +419,9 @@ const reload = gently(async () => {
   ({ headline, problem, day_obs: newestNight } = now);
   learnLast(now.last, { anew: true });
   changeNight(follows || !shown ? newestNight : dayObs);
-  if (follows || !shown) shown = now.exposure;
+  currentId = (now.held ?? now.exposure)?.row.exposure_id;
+  coming.clear();
+  if (follows || !shown) shown = now.held ?? now.exposure;
   else step(shown.row.exposure_id);
   await loadNight();
   history.replaceState(null, "", addressOf(follows ? null : shown?.row.exposure_id));
@@ -421,6 +437,7 @@ stream = new LiveStream({
   handlers: {
     exposures: (message) => {
       ({ headline, problem } = message);
+      currentId = message.last?.current_id;
       take(message.exposures);
     },
     sources: (message) => showSources(message.sources),
@@ -479,7 +496,7 @@ const reloadNight = gently(loadNight, (error) => {
   nightError = error.message;
   failNight(error);
 });
-if (shown) learn(shown.row);
+for (const view of [data.now.held, data.now.exposure]) if (view) learn(view.row);
 sortRows();
 const asked_ = Number(new URLSearchParams(location.search).get("exposure"));
 if (asked_ && asked_ !== shown?.row.exposure_id) {

@@ -1,6 +1,7 @@
 // Changes over HTTP: the user's name, the token, and errors. Reading needs none of this.
 
 import { $, below, el, getJSON, keep, kept, RequestError, setText } from "./dom.js";
+import { askForChange } from "../widgets/change_dialog.js";
 
 const TOKEN = "rapid.token";
 const NAME = "rapid.name";
@@ -24,6 +25,7 @@ async function ask(method, url, body, more = {}) {
 
 /** Send a change. Asks for the token if there is none or it was refused. */
 export async function change(method, url, body, headers = {}) {
+  if (kept("rapid.from_link") && kept(TOKEN) && !kept(NAME)) await askForName();
   for (;;) {
     const hadToken = Boolean(kept(TOKEN));
     try {
@@ -38,6 +40,14 @@ export async function change(method, url, body, headers = {}) {
       throw new RequestError(401, { error: { code: "unauthorized", message: "Nothing was changed, because changes require a token." } });
     }
   }
+}
+
+/** A link signs in without a name, so ask for it before the first change. */
+async function askForName() {
+  const name = el("input", { id: "token-name", autocomplete: "name", maxlength: 64, required: true, pattern: ".*\\S.*" });
+  const save = async () => keep(NAME, name.value.trim());
+  await askForChange({ title: "Your name", note: "It is recorded with your changes, for the next observer.", fields: [["Name", name]], actions: [["Continue", save]] });
+  if (!kept(NAME)) throw new RequestError(401, { error: { code: "unauthorized", message: "Nothing was changed, because no name was given." } });
 }
 
 /** Ask the user for name and token; resolves to whether a token was given. */

@@ -1,7 +1,8 @@
 // The documents of the alert routes, and the words in which pages describe them.
 
 import { el } from "./dom.js";
-import { clock } from "./format.js";
+import { namePerson } from "./people.js";
+import { formatMinute, toNightTime } from "./simulated_clock.js";
 
 /** @typedef {{at: string, value: number | string | boolean | null, exposure_id: number | null, detail: string}} Reading */
 /** @typedef {{id: number, matches: string, by: string, reason: string, ends_at: string}} Silence */
@@ -52,8 +53,9 @@ const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
  * @param {string} iso
  */
 export function formatTime(iso) {
-  const ms = Date.parse(iso);
-  return `${Math.abs(Date.now() - ms) > HALF_A_DAY_MS ? `${iso.slice(0, 10)} ` : ""}${clock(ms).slice(0, 5)}`;
+  const ms = toNightTime(Date.parse(iso));
+  const isFar = Math.abs(toNightTime(Date.now()) - ms) > HALF_A_DAY_MS;
+  return isFar ? formatMinute(ms) : formatMinute(ms).slice(-5);
 }
 
 /** @param {Alert} alert */
@@ -99,8 +101,8 @@ export function nameState(alert) {
  */
 export function describeResponse({ seen_by: name, seen_at: at, silence }) {
   const notes = [
-    name && at && `acknowledged by ${name} at ${formatTime(at)}`,
-    silence && `silenced by ${silence.by} until ${formatTime(silence.ends_at)}: ${silence.reason}`,
+    name && at && `acknowledged by ${namePerson(name)} at ${formatTime(at)}`,
+    silence && `silenced by ${namePerson(silence.by)} until ${formatTime(silence.ends_at)}: ${silence.reason}`,
   ];
   return notes.filter(Boolean).join("; ");
 }

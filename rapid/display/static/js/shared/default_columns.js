@@ -35,7 +35,8 @@ export function chooseColumns(camera, rows) {
   const ifUsed = (key) => (valuesOf(rows, key).length ? [key] : []);
   const measured = camera.columns.filter((key) => rows.some((row) => typeof row.metrics[key] === "number"));
   const ofCalibrations = measured.filter((key) => camera.tiles.calibration.some(({ keys }) => keys.includes(key)));
-  const ofSky = measured.filter((key) => !ofCalibrations.includes(key));
+  const ofSpectra = measured.filter((key) => key.startsWith("spectrum_"));
+  const ofSky = [...new Set([...ofSpectra, ...measured])].filter((key) => !ofCalibrations.includes(key));
   const reason = rows.some((row) => row.headline.reason) ? ["reason"] : [];
   const setup = [...ifVarying("image_type"), ...ifVarying("physical_filter")];
   return [

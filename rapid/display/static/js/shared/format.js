@@ -1,5 +1,7 @@
 // Format numbers, times and units for observers. A missing value is an em dash, never 0 or NaN.
 
+import { toNightTime } from "./simulated_clock.js";
+
 export const DASH = "—";
 const TAI_MINUS_UTC_MS = 1000 * Number(document.documentElement.dataset.leapSeconds); // the raws' times are TAI
 
@@ -26,11 +28,11 @@ export function taiMs(iso) {
 }
 
 export function clock(ms) {
-  return Number.isFinite(ms) ? new Date(ms).toISOString().slice(11, 19) : DASH;
+  return Number.isFinite(ms) ? new Date(toNightTime(ms)).toISOString().slice(11, 19) : DASH;
 }
 
 /** The time of day in the browser's time zone. */
-export const localClock = (ms) => (Number.isFinite(ms) ? new Date(ms).toTimeString().slice(0, 8) : DASH);
+export const localClock = (ms) => (Number.isFinite(ms) ? new Date(toNightTime(ms)).toTimeString().slice(0, 8) : DASH);
 
 export function span(ms) {
   if (!Number.isFinite(ms)) return DASH;

@@ -7,5 +7,6 @@ export function takeTokenFromLink() {
   const token = /^#token=([\w-]+)$/.exec(location.hash)?.[1];
   if (!token) return;
   keep("rapid.token", token);
+  keep("rapid.from_link", "yes");
   history.replaceState(null, "", location.pathname + location.search);
 }

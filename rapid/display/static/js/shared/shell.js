@@ -7,6 +7,7 @@ import { clock, localClock } from "./format.js";
 import { showAge } from "../widgets/imageage.js";
 import { takeTokenFromLink } from "./link_token.js";
 import { closeMenusOnDemand } from "../widgets/menus.js";
+import { isClockSimulated } from "./simulated_clock.js";
 
 takeTokenFromLink();
 
@@ -78,7 +79,8 @@ export function startShell({ keys = {}, offset = () => 0, help: more = [], pictu
   const tick = () => {
     const now = Date.now() + offset();
     setText($("#utc"), clock(now));
-    $("#utc").parentElement.title = `${localClock(now)} local time`;
+    $("#utc").parentElement.title = isClockSimulated() ? "The times on this page are those of the simulated night." : `${localClock(now)} local time`;
+    setText($("#clock-name"), isClockSimulated() ? "simulated" : "UTC");
     showAge(now);
     // Update at the start of each second, so that the clock runs evenly.
     setTimeout(tick, 1000 - (now % 1000));

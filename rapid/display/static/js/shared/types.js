@@ -10,7 +10,9 @@
  * @property {string} advice
  * @property {string[]} also
  * @property {string[]} further_advice
+ * @property {string[]} missing
  * @property {?string} cause
+ * @property {?string} so_far
  * @property {boolean} is_plain
  */
 
@@ -24,7 +26,10 @@
  * @property {number} version
  * @property {string} image_type
  * @property {boolean} is_sky
+ * @property {boolean} is_spectrum
  * @property {boolean} is_for_focus
+ * @property {number} n_finished
+ * @property {number} n_expected
  * @property {Record<string, string>} faults
  * @property {string} pipeline
  * @property {number} place

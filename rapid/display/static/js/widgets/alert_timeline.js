@@ -3,6 +3,7 @@
 import { formatPeriod, nameProblem, nameState } from "../shared/alerts.js";
 import { el } from "../shared/dom.js";
 import { clock } from "../shared/format.js";
+import { toNightTime } from "../shared/simulated_clock.js";
 
 /** @import { Alert } from "../shared/alerts.js" */
 
@@ -26,11 +27,11 @@ function chooseTicks(startMs, endMs) {
 /** @param {Alert[]} alerts At least one. */
 export function makeAlertTimeline(alerts) {
   /** @param {Alert} alert */
-  const endMs = (alert) => Math.max(alert.over_at ? Date.parse(alert.over_at) : Date.now(), Date.parse(alert.begun_at));
-  const ticks = chooseTicks(
-    Math.min(...alerts.map((alert) => Date.parse(alert.begun_at))),
-    Math.max(...alerts.map(endMs)),
-  );
+  const startMs = (alert) => toNightTime(Date.parse(alert.begun_at));
+  /** @param {Alert} alert */
+  const endMs = (alert) =>
+    Math.max(toNightTime(alert.over_at ? Date.parse(alert.over_at) : Date.now()), startMs(alert));
+  const ticks = chooseTicks(Math.min(...alerts.map(startMs)), Math.max(...alerts.map(endMs)));
   /** @param {number} ms */
   const percent = (ms) => Math.max(0, (100 * (ms - ticks[0])) / (ticks[ticks.length - 1] - ticks[0]));
 
@@ -39,7 +40,7 @@ export function makeAlertTimeline(alerts) {
     const label = `${nameProblem(alert.trouble.key)}, ${nameState(alert).toLowerCase()}, ${formatPeriod(alert)}`;
     const state = { "data-severity": alert.trouble.severity, "data-resolved": Boolean(alert.over_at) };
     const bar = el("a", { href: `/alerts/${alert.id}`, title: label, "aria-label": label, ...state });
-    const left = percent(Date.parse(alert.begun_at));
+    const left = percent(startMs(alert));
     Object.assign(bar.style, { left: `${left}%`, width: `${percent(endMs(alert)) - left}%` });
     return bar;
   };

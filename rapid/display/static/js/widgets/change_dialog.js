@@ -6,6 +6,7 @@ import { errorMessage } from "../shared/find.js";
 /**
  * Show a dialog until one of its actions succeeds or it is cancelled. The first action is the default.
  * @param {{title: string, note: string, fields: [string, HTMLElement][], actions: [string, () => Promise<unknown>][]}} parts
+ * @returns {Promise<unknown>} Resolves when the dialog has closed.
  */
 export function askForChange({ title, note, fields, actions }) {
   const error = el("p", { class: "error", role: "alert", hidden: true });
@@ -28,6 +29,7 @@ export function askForChange({ title, note, fields, actions }) {
     }
   });
   open(dialog);
+  return new Promise((resolve) => dialog.addEventListener("close", resolve));
 }
 
 /**

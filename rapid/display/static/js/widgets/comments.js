@@ -5,6 +5,7 @@ import { $, el, getJSON, setText } from "../shared/dom.js";
 import { dayObsOf, makeExposureId } from "../shared/exposure_ids.js";
 import { clock, seq, utcMs } from "../shared/format.js";
 import { gently } from "../shared/live.js";
+import { namePerson } from "../shared/people.js";
 
 const FLAGS = ["", "questionable", "junk", "none"];
 const WORDS = { "": "no flag", none: "remove the flag", questionable: "flag as questionable", junk: "flag as junk" };
@@ -23,10 +24,10 @@ export function entryOf(entry, { withExposure = true } = {}) {
     }
   } }, "Retract");
   return el("article", { class: "entry", "data-id": entry.id, "data-gone": gone },
-    el("header", {}, el("b", {}, entry.author), el("span", { class: "dim" }, `${clock(utcMs(entry.created_at))} UTC`), withExposure ? where : null,
+    el("header", {}, el("b", {}, namePerson(entry.author)), el("span", { class: "dim" }, `${clock(utcMs(entry.created_at))} UTC`), withExposure ? where : null,
       entry.flag ? el("span", { class: "flag", "data-flag": entry.flag }, entry.flag === "none" ? "flag removed" : entry.flag) : null,
       entry.verdict ? el("span", { class: "mark", "data-mark": entry.verdict }, entry.verdict === entry.judged ? "verdict confirmed" : `overridden to ${entry.verdict}`) : null,
-      gone ? el("span", { class: "dim" }, `retracted by ${entry.retracted_by}`) : back),
+      gone ? el("span", { class: "dim" }, `retracted by ${namePerson(entry.retracted_by)}`) : back),
     entry.text ? el("p", {}, entry.text) : null, error);
 }
 

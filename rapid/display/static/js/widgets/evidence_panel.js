@@ -13,6 +13,9 @@ import { makeActions } from "./verdict_actions.js";
 /** @import { Camera, Evidence, ExposureRow } from "../shared/types.js" */
 /** @typedef {{row: ExposureRow, products: Record<string, string>}} Exposure */
 
+/** @param {ExposureRow} row */
+const hasStars = (row) => row.is_sky && !row.is_spectrum && !isImported(row);
+
 /** @param {string} text */
 const placeholder = (text) => el("p", { class: "placeholder" }, text);
 
@@ -93,7 +96,7 @@ export class EvidencePanel {
       for (const content of [this.content, this.fwhmMap]) content?.fill(() => [placeholder(text)]);
       return;
     }
-    if (row.is_sky && !isImported(row)) this.fwhmMap?.fill(() => makeFieldMap(row, "fwhm"));
+    if (hasStars(row)) this.fwhmMap?.fill(() => makeFieldMap(row, "fwhm"));
     await this.content.fill(async () => {
       /** @type {Evidence} */
       const evidence = await getJSON(`/api/exposures/${row.exposure_id}/evidence`);
@@ -113,9 +116,8 @@ export class EvidencePanel {
     const { evidence, exposure } = this;
     if (!evidence || !exposure) return [];
     const { row } = exposure;
-    const hasStars = row.is_sky && !isImported(row);
     const isAvailable = (/** @type {string} */ kind) =>
-      kind === "checks" || (kind === "components" ? evidence.components.length > 0 : hasStars);
+      kind === "checks" || (kind === "components" ? evidence.components.length > 0 : hasStars(row));
     // The tiles already have the numbers of a good exposure. The stars of a single CCD cost no further image.
     const prefersStars =
       this.fwhmMap && row.headline.mark === "good" && typeof row.metrics.psf_fwhm_arcsec_median === "number";

@@ -5,13 +5,15 @@ import { $, el, getJSON, setText } from "../shared/dom.js";
 import { setOptions } from "../shared/options.js";
 import { DASH } from "../shared/format.js";
 import { gently } from "../shared/live.js";
+import { namePerson } from "../shared/people.js";
+import { formatMinute } from "../shared/simulated_clock.js";
 
-const minute = (iso) => (iso ? iso.slice(0, 16).replace("T", " ") : DASH);
+const minute = (iso) => (iso ? formatMinute(Date.parse(iso)) : DASH);
 
 export class ExclusionPanel {
   /** @param onChange called when exclusions have changed */
   constructor(camera, plane, { onChange }) {
-    Object.assign(this, { camera, plane, onChange, chosen: new Set(), list: [], withHistory: false });
+    Object.assign(this, { camera, plane, onChange, chosen: new Set(), list: [], shown: [], withHistory: false });
     this.places = new Map(camera.detectors.map((place) => [place.id, place]));
     this.build();
     $("#off-history").addEventListener("click", () => {
@@ -68,10 +70,11 @@ export class ExclusionPanel {
 
   showChosen() {
     const names = [...this.chosen].map((id) => this.places.get(id).name);
-    const off = this.list.filter((one) => one.is_active && this.chosen.has(one.detector));
+    const isChosen = (one) => one.is_active && this.chosen.has(one.detector);
+    const off = this.list.filter(isChosen);
     this.who.replaceChildren(...(names.length
       ? [el("b", {}, names.slice(0, 12).join(" ") + (names.length > 12 ? ` and ${names.length - 12} more` : "")),
-        ...off.map((one) => el("div", {}, el("span", { class: "state", "data-state": "excluded" }, `${nameOf(one)}: ${one.reason} (${one.author})`)))]
+        ...this.shown.filter(({ members }) => members.some(isChosen)).map((one) => el("div", {}, el("span", { class: "state", "data-state": "excluded" }, `${nameOf(one)}: ${one.reason} (${namePerson(one.author)})`)))]
       : [el("span", { class: "dim" }, "Click CCDs to exclude them, or an excluded one to include it again.")]));
     const [only] = names.length === 1 ? [...this.chosen] : [];
     const amps = only === undefined ? [] : this.camera.amps?.[only] ?? [];
@@ -106,14 +109,15 @@ export class ExclusionPanel {
   /** Ask for a reason, then end an exclusion. */
   switchOn(one) {
     const reason = el("input", { id: "end-reason", maxlength: 500, autocomplete: "off" });
+    const part = el("select", { id: "end-part" }, el("option", { value: "" }, `all ${one.members.length}`), one.members.map((member) => el("option", { value: member.id }, nameOf(member))));
     const undo = el("input", { type: "checkbox", id: "end-undo" });
     const error = el("p", { class: "error", role: "alert", hidden: true });
     const dialog = el("dialog", { "aria-label": `Include ${nameOf(one)} again`, class: "form" },
-      el("h1", {}, `Include ${nameOf(one)} again?`), el("p", {}, `${one.reason} (${one.author}, since ${minute(one.valid_from)} UTC)`),
+      el("h1", {}, `Include ${nameOf(one)} again?`), el("p", {}, `${one.reason} (${namePerson(one.author)}, since ${minute(one.valid_from)} UTC)`),
       el("form", { onsubmit: async (event) => {
         event.preventDefault();
         try {
-          await change("DELETE", `/api/exclusions/${one.id}?undo=${undo.checked}&reason=${encodeURIComponent(reason.value)}`);
+          await change("DELETE", `/api/exclusions/${part.value || one.id}?group=${!part.value}&undo=${undo.checked}&reason=${encodeURIComponent(reason.value)}`);
           dialog.close();
           await this.load();
         } catch (problem) {
@@ -121,6 +125,7 @@ export class ExclusionPanel {
           error.hidden = false;
         }
       } },
+      one.members.length > 1 ? [el("label", { for: "end-part" }, "CCDs or amplifiers"), part] : [],
       el("label", { for: "end-reason" }, "Reason (for the history)"), reason,
       el("label", { class: "check" }, undo, " it was a mistake: undo it for all exposures"), error,
       el("div", { class: "buttons" }, el("button", { class: "primary" }, "Include"), el("button", { type: "button", onclick: () => dialog.close() }, "Cancel"))));
@@ -138,7 +143,11 @@ export class ExclusionPanel {
   async read() {
     const [found, history] = await Promise.all([getJSON("/api/exclusions"), this.withHistory ? getJSON("/api/exclusions?history=true&limit=500") : null]);
     this.list = found.exclusions;
-    this.shown = history?.exclusions ?? found.exclusions;
+    const { exclusions, groups } = history ?? found;
+    this.shown = groups.map(({ name, ids }) => {
+      const members = exclusions.filter((one) => ids.includes(one.id));
+      return { ...members[0], name, members };
+    });
     $("#off-error").hidden = true;
     this.plane.setExclusions(this.list);
     if (!this.form.hidden) this.showChosen();
@@ -151,9 +160,9 @@ export class ExclusionPanel {
     setText($("#n-off"), active ? String(active) : "");
     const heads = ["CCD or amplifier", "Reason", "Author", "From (UTC)", "To (UTC)", ""];
     const body = this.shown.map((one) => el("tr", { class: one.is_active ? "" : "dim" },
-      el("td", {}, el("span", one.is_active ? { class: "state", "data-state": "excluded" } : {}, nameOf(one))),
+      el("td", { class: "wrap" }, el("span", one.is_active ? { class: "state", "data-state": "excluded" } : {}, nameOf(one))),
       el("td", { title: one.reason, class: "wrap" }, one.reason, one.end_reason ? el("div", { class: "dim" }, `ended: ${one.end_reason}`) : null),
-      el("td", {}, one.author, one.ended_by ? el("div", { class: "dim" }, `${one.valid_to <= one.valid_from ? "undone" : "ended"} by ${one.ended_by}`) : null),
+      el("td", {}, namePerson(one.author), one.ended_by ? el("div", { class: "dim" }, `${one.valid_to <= one.valid_from ? "undone" : "ended"} by ${namePerson(one.ended_by)}`) : null),
       el("td", {}, minute(one.valid_from)), el("td", {}, one.valid_to ? minute(one.valid_to) : "no end"),
       el("td", {}, one.ended_by || (!one.is_active && Date.parse(one.valid_to) < Date.now()) ? "" : el("button", { type: "button", onclick: () => this.switchOn(one) }, one.is_active ? "Include" : "Cancel"))));
     $("#off").replaceChildren(el("thead", {}, el("tr", {}, heads.map((title) => (title ? el("th", { scope: "col" }, title) : el("td"))))),
@@ -162,5 +171,5 @@ export class ExclusionPanel {
 }
 
 function nameOf(one) {
-  return one.amp === null ? one.detector_name : `${one.detector_name}/${one.amp}`;
+  return one.name ?? (one.amp === null ? one.detector_name : `${one.detector_name}/${one.amp}`);
 }

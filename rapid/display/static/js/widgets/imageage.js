@@ -3,6 +3,7 @@
 import { $, boot, el, setText } from "../shared/dom.js";
 import { dayObsOf } from "../shared/exposure_ids.js";
 import { day, span, utcMs } from "../shared/format.js";
+import { learnClock } from "../shared/simulated_clock.js";
 
 let last = $("#boot") ? (boot().last ?? null) : null;
 let said = "";
@@ -11,6 +12,7 @@ let isQuiet = false;
 /** Take over what the server knows of the newest image. Messages may come twice, so an older one changes nothing. */
 export function learnLast(found, { anew = false } = {}) {
   if (found && (anew || !last || utcMs(found.at) >= utcMs(last.at))) last = found;
+  if (last) learnClock(last);
 }
 
 /** Age of an image at a time: `state` is "late" while images are expected, and "quiet" when nobody expects any. */
@@ -34,9 +36,9 @@ export const lastTooOld = (nowMs) => (isObserving() ? tooOld(last, nowMs) : null
 /** No image is expected while the night is paused, or after its end. */
 const isObserving = () => (document.body.dataset.nightState ?? "observing") === "observing";
 
-/** Whether the advice on an exposure should still be followed: it is the newest one, and its night goes on. */
+/** Whether the advice on an exposure should still be followed: it has the newest final verdict, and its night goes on. */
 export function isAdviceCurrent(row) {
-  if (last?.exposure_id !== row.exposure_id || last.is_archival) return false;
+  if (last?.current_id !== row.exposure_id || last.is_archival) return false;
   if (!row.is_sky) return true; // calibrations are taken before the night begins
   return document.body.dataset.nightState !== "ended" && !isQuiet;
 }
@@ -55,7 +57,7 @@ export function showAge(nowMs) {
   else if (!old) setText(node, last ? `last image ${span(nowMs - utcMs(last.at))} ago` : "no image yet");
   else if (node.textContent !== now) node.replaceChildren(el("b", {}, old.word), `, ${old.was}`);
   isQuiet = last !== null && ageOf(last, nowMs).state === "quiet";
-  const state = [now, last?.exposure_id, isQuiet, document.body.dataset.nightState === "ended"].join();
+  const state = [now, last?.current_id, isQuiet, document.body.dataset.nightState === "ended"].join();
   if (state !== said) document.dispatchEvent(new Event("imageage"));
   said = state;
 }

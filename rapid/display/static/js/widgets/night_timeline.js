@@ -47,7 +47,8 @@ const DEFAULT_ORDER = ["seeing", "transparency", "focus", "ellipticity", "sky"];
 
 export class NightTimeline {
   /** @type {TimedRow[]} */ rows = [];
-  /** @type {{tile: Tile, points: Point[]}[]} In order of priority; the first ones that fit are drawn. */ series = [];
+  /** @type {{tile: Tile, position: number, points: Point[]}[]} In order of priority; the first ones that fit are drawn. */ series =
+    [];
   /** @type {FaultPeriod[]} */ periods = [];
   /** @type {Chapter[]} */ chapters = [];
   /** @type {Set<number>} The exposures that had a verdict when the chapters were requested. */ told = new Set();
@@ -153,7 +154,7 @@ export class NightTimeline {
     const rank = (tile) => (order.includes(tile.id) ? order.indexOf(tile.id) : order.length);
     const tiles = this.camera.tiles[rows[0]?.row.is_sky === false ? "calibration" : "sky"];
     const series = tiles
-      .map((tile) => ({ tile, points: makeSeries(rows, tile, this.camera.goals) }))
+      .map((tile, position) => ({ tile, position, points: makeSeries(rows, tile, this.camera.goals) }))
       .filter(({ points }) => points.length);
     this.showLaneButtons(series.map(({ tile }) => tile));
     this.series = series.sort((a, b) => rank(a.tile) - rank(b.tile));
@@ -372,6 +373,8 @@ export class NightTimeline {
     drawAnnotations(frame, this.periods, this.events);
     drawVerdicts(frame, this.rows.filter(isVisible), this.selected?.exposure_id ?? null);
     const lanes = this.series.slice(0, Math.max(Math.floor((bottom - top) / (MIN_LANE_EM * em)), 1));
+    // The problems of the night decide which charts are shown, but not their order.
+    lanes.sort((a, b) => a.position - b.position);
     const step = (bottom - top) / lanes.length;
     const dragged = this.drag?.lane;
     this.lanes = lanes.map(({ tile, points: own }, index) => {

@@ -1,6 +1,8 @@
 // Derive what the timeline shows from the rows of a night: series, fault periods and events.
 
 import { firstOf, number, utcMs } from "../shared/format.js";
+import { namePerson } from "../shared/people.js";
+import { toNightTime } from "../shared/simulated_clock.js";
 import { pluralize } from "../shared/titles.js";
 import { whenOf } from "./charts.js";
 
@@ -258,10 +260,10 @@ export function findEvents(rows, entries, stepMm, hasHexapod = false) {
   for (const { author, text, exposure_id: id, created_at: createdAt } of entries) {
     if (text)
       events.push({
-        time: times.get(id ?? 0) ?? utcMs(createdAt),
+        time: times.get(id ?? 0) ?? toNightTime(utcMs(createdAt)),
         kind: "note",
         label: "",
-        text: `${author}: ${text}`,
+        text: `${namePerson(author)}: ${text}`,
       });
   }
   return events.sort((a, b) => a.time - b.time);

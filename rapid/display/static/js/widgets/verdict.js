@@ -59,18 +59,7 @@ function shrink(node, doesFit) {
   }
 }
 
-for (const part of document.querySelectorAll("#verdict, #verdict-actions, #verdict-before")) new ResizeObserver(() => requestAnimationFrame(() => fit($("#verdict")))).observe(part);
-
-/** While an exposure is being processed, show the verdict on the previous one. */
-export function showBefore(rows, shown) {
-  const box = $("#verdict-before");
-  const at = rows.findIndex((row) => row.exposure_id === shown?.exposure_id);
-  const before = shown && !JUDGED.has(shown.headline.mark) ? rows.slice(0, Math.max(at, 0)).reverse().find((row) => JUDGED.has(row.headline.mark)) : null;
-  if (!before) return box.replaceChildren();
-  const { word, reason } = before.headline;
-  return box.replaceChildren(el("a", { href: `/exposure/${before.exposure_id}` }, `Previous, ${before.short_name}:`), " ",
-    el("span", { class: "mark", "data-mark": markOf(before.headline), title: reason }, [word, reason].filter(Boolean).join(": ")));
-}
+for (const part of document.querySelectorAll("#verdict, #verdict-actions")) new ResizeObserver(() => requestAnimationFrame(() => fit($("#verdict")))).observe(part);
 
 const digitsOf = (value) => (Math.abs(value) >= 100 || Number.isInteger(value) ? 0 : Math.abs(value) >= 10 ? 1 : 2);
 /** The decimals for an error with one significant digit, or with two from 1.1 to 1.9. */

@@ -79,6 +79,8 @@ function askToExclude(amplifiers, names, row, onDone) {
  * @returns {HTMLElement[]}
  */
 export function makeActions({ components, amplifier_names: names, focus_correction_um: correctionUm }, row) {
+  if (row.headline.mark === "in_work") return [];
+
   const buttons = correctionUm === null ? [] : [makeCopyButton(correctionUm)];
   const amplifiers = components.filter((component) => component.amplifier);
   if (!amplifiers.length) return buttons;
