@@ -3,6 +3,7 @@ PYTHON ?= python3
 VENV   := .venv
 BIN    := $(VENV)/bin
 STAMP  := $(VENV)/.installed
+WARM   := $(VENV)/.compiled
 ARGS   ?=
 # Python compiles what it imports, and keeps it whatever the machine's settings say: otherwise each process would compile again. Most of
 # the packages' modules are never imported; what roles import is compiled with the installation.
@@ -16,7 +17,7 @@ LOADED := rapid.system.run, rapid.head.role, rapid.gather.role, rapid.gather.plo
 help: ## Show the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:[^#]*## /\t/' | expand -t 14
 
-install: $(STAMP) ## Put everything into .venv from the lock file
+install: $(WARM) ## Put everything into .venv from the lock file, and compile the kernels
 
 $(STAMP): requirements-bootstrap.lock requirements-test.lock pyproject.toml
 	@test -x $(BIN)/python || $(PYTHON) -c 'import sys; sys.exit("Python 3.11 or newer is needed, this is " + sys.version.split()[0] if sys.version_info < (3, 11) else 0)'
@@ -25,11 +26,15 @@ $(STAMP): requirements-bootstrap.lock requirements-test.lock pyproject.toml
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements-bootstrap.lock
 	@$(BIN)/uv pip sync --quiet --python $(BIN)/python --require-hashes requirements-test.lock
 	@$(BIN)/uv pip install --quiet --python $(BIN)/python --no-deps --no-build-isolation --editable .
+	@touch $@
+
+$(WARM): $(STAMP)
 	@$(BIN)/python -m compileall -q rapid payloads replay
 	@$(BIN)/python -c 'import $(LOADED)' & $(BIN)/rapid warm-up > /dev/null || echo "Kernels were not compiled; the first start will do it"; wait
 	@touch $@
 
-demo: install ## Play a simulated night through the whole system (ARGS=--exit to end by itself)
+# The demo does not wait for all kernels. It compiles those of its first exposure first.
+demo: $(STAMP) ## Play a simulated night through the whole system (ARGS=--exit to end by itself)
 	@$(BIN)/rapid demo $(ARGS)
 
 DOCS := build/docs

@@ -25,6 +25,7 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
+from payloads.kernel import store
 from payloads.measured import as_finite_float
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.base.text.plain_text import get_raw_stdout
@@ -44,9 +45,9 @@ from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.system.camera_definitions import save_definition
-from rapid.system.preparation import WorkerStartup
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
+from replay.demo_start import DemoStart
 from replay.demo_truth import correct_focus, expect_verdicts, find_mismatches
 from replay.playing.progress import ExposureProgress, NightProgress
 from replay.simulated.night import NightSimulator, directory_sink
@@ -66,8 +67,8 @@ MAX_EXPOSURES_IN_PROGRESS = 3
 STALL_TIMEOUT_S = 180.0
 """A demo in which nothing finishes for this long has failed."""
 
-MIN_EXPOSURE_INTERVAL_S = 4.5
-"""Minimum time between two exposures of a built-in night, so that each verdict can be read."""
+VERDICT_PAUSE_S, NEW_ACTION_PAUSE_S = 2.0, 8.0
+"""Time between a verdict on the sky and the next exposure, in which it can be read [s]. A new action needs longer."""
 
 BINNED_CAMERA_YAML = "# LSSTComCam with its CCDs binned 2 x 2.\nname: LSSTComCam\nbase: LSSTComCam\nscale_down: 2\n"
 
@@ -105,11 +106,11 @@ def progress_table(progress: NightProgress, preparing: str = "") -> Table:
     Parameters
     ----------
     preparing
-        Status text of the workers' start-up; empty when they are ready.
+        Status text of the start; empty after the first verdict.
     """
     table = Table.grid(padding=(0, 2))
     if preparing:
-        table.add_row("Workers", preparing)
+        table.add_row("Start", preparing)
     bar = "█" * (30 * progress.n_finished // max(progress.n_detectors, 1))
     counts = f"{progress.n_complete} of {len(progress.exposures)} exposures, {progress.elapsed_s():.0f} s"
     table.add_row("Night", f"{bar:░<30} {counts}")
@@ -213,31 +214,33 @@ class Demo:
         self.progress = NightProgress(
             {one.exposure_id: ExposureProgress(len(one.detectors)) for one in self.simulator.exposures}
         )
-        self.preparation = WorkerStartup(sum(name.startswith("worker-") for name in self.supervisor.role_names))
+        self._start = DemoStart()
         self._url = ""
         self._best_focus_mm = plan.best_focus_mm
         self._summaries: dict[int, ExposureSummary] = {}
-        self._startup_status = "start"
         self._last_event_id = "0"
+        self._is_watched = True
+        self._pause_end_s = 0.0
+        self._last_advice = ""
         self._live = Live(console=console, auto_refresh=False, transient=True)
 
     def _deliver_raws(self) -> None:
         """Act as the camera: deliver raws, at most a few exposures ahead of the processing."""
         n_by_sequence: Counter[tuple[object, ...]] = Counter()
         previous = self.simulator.exposures[0]
-        drift_um = move_um = next_exposure_s = 0.0
+        drift_um = move_um = 0.0
         for exposure in self.simulator.exposures:
             n_sequences = sum(n >= MIN_SEQUENCE_LENGTH for n in n_by_sequence.values())
             n_required_builds = n_sequences if exposure.sees_sky else 0
-            max_open = 1 if self.is_builtin_night else MAX_EXPOSURES_IN_PROGRESS
+            max_open = (
+                1 if self.is_builtin_night or (self._is_watched and exposure.sees_sky) else MAX_EXPOSURES_IN_PROGRESS
+            )
             self._wait_until(partial(may_expose, self.progress, n_required_builds=n_required_builds, max_open=max_open))
+            self._wait_until(lambda: time.monotonic() >= self._pause_end_s)
             if find_purpose(exposure.image_type, vars(exposure)) is Purpose.CALIBRATION:
                 n_by_sequence[exposure.image_type, find_series(exposure.image_type, vars(exposure))] += 1
             if self.is_builtin_night and exposure.sees_sky:
-                while time.monotonic() < next_exposure_s:
-                    self._follow_events()
                 is_science = exposure.image_type is ImageType.SCIENCE
-                next_exposure_s = time.monotonic() + MIN_EXPOSURE_INTERVAL_S * is_science
                 if previous.causes.focus_offset_um and not exposure.causes.focus_offset_um:
                     drift_um += previous.causes.focus_offset_um
                     move_um += self._refocus(previous) if is_science else 0.0
@@ -250,6 +253,8 @@ class Demo:
             for _ in self.simulator.take(taken):
                 self.progress.delivered(exposure.exposure_id)
                 self._follow_events(timeout_s=0.0)
+            if exposure is self.simulator.exposures[0]:
+                self._start.compile_for(self.folder / "raws")
 
     def _refocus(self, measured: PlannedExposure) -> float:
         """Act as the observer: return the move [µm] that a defocused exposure or the last one of a sweep advises."""
@@ -279,14 +284,18 @@ class Demo:
     def _wait_until(self, condition: Callable[[], bool]) -> None:
         """Follow the events until a condition holds. Raises `TimeoutError` after `STALL_TIMEOUT_S` without any."""
         last_event_s = time.monotonic()
+        n_kernels = store.count_kernels()
         while not condition():
             if self._follow_events():
                 last_event_s = time.monotonic()
             elif time.monotonic() > last_event_s + STALL_TIMEOUT_S:
-                raise TimeoutError
+                if store.count_kernels() == n_kernels:  # Otherwise a slow machine is still compiling.
+                    raise TimeoutError
+                last_event_s = time.monotonic()
+                n_kernels = store.count_kernels()
 
     def _follow_events(self, timeout_s: float = 0.5) -> bool:
-        """Show the job queue's next events and the workers' start; return whether there were events."""
+        """Show the job queue's next events and the progress; return whether there were events."""
         events = []
         with contextlib.suppress(StoreError):
             for event in (events := self._board.events(self._last_event_id, timeout_s=timeout_s)):
@@ -294,10 +303,10 @@ class Demo:
                 self.progress.add_event(event)
             self._print_new_verdicts()
             if self.console.is_terminal:
-                self._startup_status = self._startup_status and self.preparation.describe(self._board.status())
-                self._live.update(progress_table(self.progress, self._startup_status), refresh=True)
-            elif status_line := self.preparation.next_line(self._board.status()):
-                self.console.print(f"Workers: {status_line}")
+                status = "" if self._summaries else self._start.describe()
+                self._live.update(progress_table(self.progress, status), refresh=True)
+            elif not self._summaries and (status := self._start.next_line()):
+                self.console.print(status)
         return bool(events)
 
     def _page_url(self, path: str = "") -> str:
@@ -311,6 +320,15 @@ class Demo:
                 if summary := self._results.latest_summary(self.simulator.camera.name, exposure_id, pipeline=pipeline):
                     self._summaries[exposure_id] = summary
                     self.console.print(verdict_lines(summary))
+                    self._pause_for(summary)
+
+    def _pause_for(self, summary: ExposureSummary) -> None:
+        """Leave the user time to read a verdict."""
+        if summary.verdict is None or not (summary.is_sky and self._is_watched):
+            return
+        is_new_action = summary.verdict.advice not in {"", self._last_advice}
+        self._last_advice = summary.verdict.advice
+        self._pause_end_s = time.monotonic() + (NEW_ACTION_PAUSE_S if is_new_action else VERDICT_PAUSE_S)
 
     def _play(self) -> bool:
         """Play the night, and end it as an observer does; return whether everything was processed."""
@@ -326,6 +344,7 @@ class Demo:
                 self._wait_until(
                     lambda: progress.n_complete == len(progress.exposures) and None not in progress.builds.values()
                 )
+                self._wait_until(lambda: time.monotonic() >= self._pause_end_s)
         except TimeoutError:
             return False
         finally:
@@ -345,7 +364,7 @@ class Demo:
         self.console.print(
             f"Simulating {len(exposures)} exposures of {camera} ({ccds}) in {self.folder}.", markup=False
         )
-        self.console.print("Exposures have simulated times. Alerts and log entries have those of this computer.")
+        self._is_watched = self.is_builtin_night or not exit_after_night
         with contextlib.ExitStack() as stack, contextlib.suppress(KeyboardInterrupt):
             stack.callback(self.supervisor.stop)
             stack.callback(self.simulator.close)

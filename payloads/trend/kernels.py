@@ -257,3 +257,12 @@ def scan_columns(
             if sxx > 0.0:
                 slope[column] = max(slope[column], abs(sxy) / np.sqrt(sxx))
     return step, slope
+
+
+def load_kernels() -> None:
+    """Compile the kernels, or load them from the cache."""
+    values = np.random.default_rng(0).random((20, 2))
+    column_medians(values)
+    group_medians(values, np.zeros(2, np.int64), 1)
+    cleaned, _, _ = clean_columns(values)
+    scan_columns(cleaned, np.arange(20.0), 3, 3)

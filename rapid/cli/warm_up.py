@@ -12,7 +12,7 @@ import typer
 from rapid.cli.output import print_result
 from rapid.cli.progress import show_compilation_progress
 
-EXPECTED_N_KERNELS = 53
+EXPECTED_N_KERNELS = 57
 """Approximate number of kernels that are compiled when the cache is empty."""
 SECOND_COMPILER_CODE = "from replay.simulated.all_kernels import compile_in_reverse_order; compile_in_reverse_order()"
 """Python code of the second process, which compiles about half of the kernels."""

@@ -26,6 +26,12 @@ def is_first_run() -> bool:
     return bool(store.cache_folders()) and n_kernels <= MAX_KERNELS_AT_FIRST_RUN
 
 
+def describe_compilation(n_done: int, n_expected: int, elapsed_s: float) -> str:
+    """Return a sentence on the progress of the first compilation."""
+    n_total = max(n_done, n_expected)
+    return f"Compiling kernels: {n_done} of about {n_total} done{format_time_left(n_done, n_total, elapsed_s)}."
+
+
 @contextlib.contextmanager
 def run_second_compiler() -> Iterator[None]:
     """At the first run, compile the kernels for stars on a second core, while a payload process compiles those of the ISR."""
@@ -46,9 +52,8 @@ async def assist_first_compilation(report: Callable[[str], None]) -> AsyncIterat
         while True:
             await asyncio.sleep(REPORT_INTERVAL_S)
             if (n_done := store.count_kernels()) > n_reported:
-                n_reported, n_total = n_done, max(n_done, N_QUICK_LOOK_KERNELS)
-                time_left = format_time_left(n_done, n_total, time.monotonic() - begin_s)
-                report(f"Compiling kernels: {n_done} of about {n_total} done{time_left}.")
+                n_reported = n_done
+                report(describe_compilation(n_done, N_QUICK_LOOK_KERNELS, time.monotonic() - begin_s))
 
     async with background_tasks(*([report_progress()] if is_first_run() else [])):
         with run_second_compiler():

@@ -18,7 +18,10 @@ def demo(
     small: Annotated[
         bool, typer.Option("--small", help="Play the night of a small telescope instead of Rubin's nine CCDs.")
     ] = False,
-    plan: Annotated[Path | None, typer.Option(help="YAML file with the plan of the simulated night.")] = None,
+    plan: Annotated[
+        Path | None,
+        typer.Option(help="YAML file with the plan of the simulated night, or auxtel_day for AuxTel's spectra."),
+    ] = None,
     folder: Annotated[Path, typer.Option(help="Folder for all files; emptied first.")] = Path("demo-night"),
     workers: Annotated[int, typer.Option(min=1, help="Number of workers.")] = min(os.cpu_count() or 2, 4),
     port: Annotated[int, typer.Option(help="Port of the display; 0 for a free one.")] = 0,
@@ -31,15 +34,18 @@ def demo(
         raise typer.BadParameter("--small has its own plan and camera: leave out --plan and --full-size")
     # These imports take seconds.
     print("Starting the simulated camera and all processes of an installation.", flush=True)
-    from replay.demo import run_demo
+    from rapid.system.first_compilation import run_second_compiler
 
-    if not run_demo(
-        plan_path=plan,
-        folder=folder,
-        workers=workers,
-        port=port,
-        exit_after_night=leave,
-        full_size=full_size,
-        small=small,
-    ):
-        raise typer.Exit(1)
+    with run_second_compiler():
+        from replay.demo import run_demo
+
+        if not run_demo(
+            plan_path=plan,
+            folder=folder,
+            workers=workers,
+            port=port,
+            exit_after_night=leave,
+            full_size=full_size,
+            small=small,
+        ):
+            raise typer.Exit(1)

@@ -8,10 +8,11 @@ cadence_s: 60
 stars_per_detector: 400
 header_cards: {PROGRAM: Deep fields}
 blocks:
+  # The first exposures of the sky establish the baselines of the telescope.
+  - &clear {kind: science, n: 2, physical_filter: r_03, seeing_arcsec: 0.80, sky_e_s: 30, field: DEEP_F12, ra_deg: 222.0, dec_deg: -36.0, sky_angle_deg: 103, target: galaxy}
   - {kind: bias, n: 2}
   - {kind: flat, n: 2, physical_filter: r_03, level_e: 30000}
-  # The first exposures of the sky establish the baselines of the telescope.
-  - &clear {kind: science, n: 6, physical_filter: r_03, seeing_arcsec: 0.80, sky_e_s: 30, field: DEEP_F12, ra_deg: 222.0, dec_deg: -36.0, sky_angle_deg: 103, target: galaxy}
+  - {<<: *clear, n: 4}
   - {<<: *clear, n: 1, transparency: 0.42, causes: {cloud_patchiness: 1.0}}
   - {<<: *clear, n: 2, transparency: 0.32, causes: {cloud_patchiness: 1.0}}
   - {<<: *clear, n: 2}

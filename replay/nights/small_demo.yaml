@@ -10,10 +10,11 @@ air: von_karman
 one_folder: true
 header_cards: {TELESCOP: Simulated 0.5 m, PROGRAM: null, SEEING: null}
 blocks:
+  - &galaxy {kind: science, n: 2, physical_filter: r, exposure_time_s: 120, seeing_arcsec: 2.0, sky_e_s: 5, field: M 83, ra_deg: 204.25, dec_deg: -29.87, target: galaxy}
   - {kind: bias, n: 3}
   - {kind: flat, n: 3, physical_filter: r, level_e: 30000}
   - &sweep {kind: focus_sweep, positions_mm: [12.0, 12.2, 12.4, 12.6, 12.8], physical_filter: r, seeing_arcsec: 2.0, sky_e_s: 5}
-  - &galaxy {kind: science, n: 7, physical_filter: r, exposure_time_s: 120, seeing_arcsec: 2.0, sky_e_s: 5, field: M 83, ra_deg: 204.25, dec_deg: -29.87, target: galaxy}
+  - {<<: *galaxy, n: 5}
   - {<<: *galaxy, n: 2, transparency: 0.3}
   - {<<: *galaxy, n: 2}
   - {<<: *galaxy, n: 2, causes: {focus_offset_um: 200}}

@@ -15,6 +15,7 @@ from payloads.quality.sky import measure_sky
 from payloads.raw import rice
 from payloads.raw.seams import find_seam
 from payloads.raw.segments import StoredCounts
+from payloads.trend import kernels as trend_kernels
 from payloads.verdict import star_moments
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -78,7 +79,13 @@ def _list_warm_ups(report: Callable[[str], None]) -> list[Callable[[], None]]:
             }
         except RapidError as error:  # The payload needs an optional dependency that is not installed.
             report(f"{pipeline.name}: left out, {error.message}")
-    return [*methods.values(), rice.warm_up, star_moments.load_kernels, _run_kernels_of_other_cameras]
+    return [
+        *methods.values(),
+        rice.warm_up,
+        star_moments.load_kernels,
+        trend_kernels.load_kernels,
+        _run_kernels_of_other_cameras,
+    ]
 
 
 def _run_kernels_of_other_cameras() -> None:
