@@ -12,12 +12,14 @@ import asyncio
 import contextlib
 import fcntl
 import functools
+import itertools
 import json
 import math
 import multiprocessing
 import multiprocessing.forkserver
 import os
 import runpy
+import secrets
 import signal
 import socket
 import subprocess
@@ -34,6 +36,7 @@ from unittest import mock
 
 from rapid.base.runtime import standby
 from rapid.base.runtime.line_process import LineProcess
+from rapid.board.dispatch import valkey
 from rapid.system.supervisor import Supervisor
 from tests.support.paths import ROOT
 from tests.support.waiting import async_wait_until, wait_until
@@ -291,6 +294,7 @@ def _take_over(command: Command, descriptors: dict[int, int]) -> None:
     os.environ.update(command.environment)
     time.tzset()
     tempfile.tempdir = None
+    valkey._port_counter = itertools.count(secrets.randbits(16))  # Otherwise all forks choose the same ports.
     sys.path[:0] = [command.folder, *filter(None, os.environ.get("PYTHONPATH", "").split(os.pathsep))]
     sys.argv = [command.module, *command.arguments]
     if command.module != "rapid":  # runpy warns about a module that is imported already.
