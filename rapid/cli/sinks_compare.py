@@ -70,7 +70,9 @@ def compare(
         pointing_folder=pointing or configured.publish_pointing,
     )
     if not (report.n_common or report.only_ours or report.only_theirs):
-        raise NotFoundError("night", night, name)
+        raise NotFoundError(f"night of {name} on", night)
+    if settings.publish_consdb or settings.publish_pointing:
+        print_note("This installation writes to ConsDB or the pointing file itself, so 'their' values may be its own.")
     print_result(report, format_comparison(report), as_json=as_json)
 
 
