@@ -95,7 +95,7 @@ def url_to_path(url: str) -> Path:
         Raised for another scheme, or a ``file:`` URL of another host.
     """
     scheme, separator, rest = url.partition("://")
-    if not separator:
+    if not separator and not url.startswith("s3:"):  # A bucket's URL that lacks a slash must not become a folder.
         return Path(url).expanduser()
     if scheme != "file" or rest.partition("/")[0] not in {"", "localhost"}:
         raise ConfigurationError(

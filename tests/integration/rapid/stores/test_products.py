@@ -193,6 +193,7 @@ def test_the_urls_of_buckets(url, location):
         "s3://b?endpoint_url=h:9",
         "s3://KEY:hush@b/p",
         "ftp://host/x",
+        "s3:/bucket",
         "file://elsewhere/x",
     ],
 )
