@@ -40,6 +40,11 @@ linearly from the centre of the field.
 """
 TREFOIL = 11
 N_PARAMETERS = 17
+EVEN_TERMS = [FOCUS, TILT_X, TILT_Y, 7, 8, 13, 14, LINEAR_ASTIGMATISM_1, LINEAR_ASTIGMATISM_2]
+"""The terms of the wavefront that are symmetric about the pupil's centre, such as astigmatism and spherical aberration.
+
+If all of them change sign, a star looks the same, apart from the design's own aberrations.
+"""
 PARAMETER_SCALES = np.array([0.2, 40.0, 20.0, 20.0, 0.3, 0.3, 0.5, *[0.3] * 8, 0.1, 0.1])
 """Typical scales of the parameters, for numerical derivatives: log seeing, um, um/deg, arcsec, turbulence, um, um/deg."""
 PRIOR_WIDTHS = np.array([0.6, 100.0, 40.0, 40.0, 1.0, 1.0, 0.5, *[1.0] * 6, 0.3, 0.3, 0.1, 0.1])
@@ -365,7 +370,14 @@ def _fit_from_several_starts(problem: _Problem, mean_star: Array, auxiliary: Aux
     trials[:, SEEING] = np.log(np.maximum(seeing2, 0.1 * width2)) / 2
     chi2 = (problem.residuals(trials) ** 2).sum(axis=1)
     groups = np.split(np.arange(len(trials)), (len(intrafocal), len(intrafocal) + len(extrafocal)))
-    return [problem.solve(trials[group[np.argmin(chi2[group])]]) for group in groups]
+    minima = [problem.solve(trials[group[np.argmin(chi2[group])]]) for group in groups]
+    if auxiliary.focus_um is not None:
+        return minima
+
+    # A fit can stall far from its minimum, and would then rule out its side. The twin of the best fit starts near it.
+    twin = min(minima, key=lambda minimum: minimum.chi2).parameters.copy()
+    twin[EVEN_TERMS] *= -1.0
+    return [*minima, problem.solve(twin)]
 
 
 def _summarise_best_fit(

@@ -1,5 +1,6 @@
 """The advised move of the hexapod, from stars traced through the telescope to 9, 25 and 189 CCDs."""
 
+import json
 import re
 
 import numpy as np
@@ -15,6 +16,7 @@ from replay.simulated.star_image import Turbulence
 from tests.support.changed_exposures import make_untouched
 from tests.support.faulty_exposures import SIGMA_TO_FWHM, true_star
 from tests.support.features import judge_last, make_features
+from tests.support.paths import ROOT
 from tests.support.small_field import small_lsstcam
 
 HIGHER_MOMENT_COLUMNS = {
@@ -102,3 +104,13 @@ def test_long_trails_do_not_hide_the_focus_that_donuts_have_measured():
     motion, focus = find_causes(9, auxiliary=donuts, drift_arcsec=(2.2, 0.5), focus_offset_um=30.0)
     assert motion.kind == "motion"
     assert focus.advice == "Move the camera hexapod by −30 µm."
+
+
+def test_a_fit_that_stalls_on_the_true_side_does_not_reverse_the_move():
+    # These shapes were measured in simulated raws of the binned LSSTComCam, at offsets of +130 and +249 µm.
+    for line in (ROOT / "tests/data/defocused_shapes.jsonl").read_text().splitlines():
+        measured = json.loads(line)
+        shapes = FieldShapes(**{name: np.array(values) for name, values in measured.pop("shapes").items()})
+        auxiliary = AuxiliaryMeasurements(monitor_arcsec=measured.pop("monitor_arcsec"))
+        fit = separate_contributions(shapes, camera="LSSTComCam", auxiliary=auxiliary, **measured)
+        assert fit.focus_um > 0 or not fit.is_side_known
