@@ -5,6 +5,7 @@ import { formatTime, isCalling, nameProblem } from "../shared/alerts.js";
 import { boot, el, getJSON, setText } from "../shared/dom.js";
 import { find } from "../shared/find.js";
 import { startLive } from "../shared/live.js";
+import { namePerson } from "../shared/people.js";
 import { makeAlertList, makeChangeButton } from "../widgets/alert_list.js";
 import { makeAlertTimeline } from "../widgets/alert_timeline.js";
 import { chooseSound, chosenSound } from "../widgets/alertsound.js";
@@ -55,7 +56,7 @@ function showAlerts(alerts, night) {
 
 /** @param {Silence} silence */
 function makeSilenceRow({ id, matches, by, reason, ends_at: end }) {
-  const details = el("p", { class: "dim" }, `${by}, until ${formatTime(end)} UTC`);
+  const details = el("p", { class: "dim" }, `${namePerson(by)}, until ${formatTime(end)} UTC`);
   const text = el("div", { class: "text" }, el("b", {}, nameProblem(matches)), el("p", {}, reason), details);
   return el("li", {}, text, makeChangeButton("End silence", "DELETE", `/api/silences/${id}`));
 }

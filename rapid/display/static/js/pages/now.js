@@ -225,7 +225,7 @@ function showNight() {
 
 function showMosaic() {
   const products = shown?.products ?? {};
-  const closeUps = Object.entries(products).filter(([name]) => name === "brightest_star_plot");
+  const closeUps = Object.entries(products).filter(([name]) => name === "brightest_star_plot" && !shown.row.is_spectrum);
   showSpectrum(shown);
   if (isSingleCcd) showPlots($("#close-ups"), Object.fromEntries(closeUps));
   const hasBoth = Boolean(products.mosaic_calibrated);

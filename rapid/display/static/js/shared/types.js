@@ -10,7 +10,6 @@
  * @property {string} advice
  * @property {string[]} also
  * @property {string[]} further_advice
- * @property {string[]} missing
  * @property {?string} cause
  * @property {?string} so_far
  * @property {boolean} is_plain
@@ -29,6 +28,7 @@
  * @property {boolean} is_spectrum
  * @property {boolean} is_for_focus
  * @property {number} n_finished
+ * @property {number} n_failed
  * @property {number} n_expected
  * @property {Record<string, string>} faults
  * @property {string} pipeline

@@ -3,6 +3,7 @@
 import { change } from "../shared/access.js";
 import { announceChange, formatTime } from "../shared/alerts.js";
 import { el, getJSON } from "../shared/dom.js";
+import { namePerson } from "../shared/people.js";
 import { askForChange } from "./change_dialog.js";
 
 /** @import { NightState } from "../shared/alerts.js" */
@@ -12,7 +13,9 @@ const ACTIONS = { paused: "Pause night", ended: "End night", observing: "Resume"
 
 /** @param {NightState} night */
 export function describeNightState({ reason, by, at }) {
-  return [at && `Since ${formatTime(at)} UTC${by ? `, set by ${by}` : ""}.`, reason].filter(Boolean).join(" ");
+  return [at && `Since ${formatTime(at)} UTC${by ? `, set by ${namePerson(by)}` : ""}.`, reason]
+    .filter(Boolean)
+    .join(" ");
 }
 
 /** @param {NightState} night */

@@ -11,15 +11,18 @@ export function showProgress(later) {
   const row = later.findLast((candidate) => candidate.n_finished) ?? later.at(-1);
   if (!row) return line.replaceChildren();
 
-  const { so_far: grade, word, reason, missing } = row.headline;
+  const { so_far: grade, word, reason } = row.headline;
   const isWarning = grade === "bad" || grade === "usable";
-  const counts = [
-    row.n_expected > 1 ? `: ${row.n_finished} of ${row.n_expected} CCDs` : "",
-    later.length > 1 ? ` (${later.length} exposures await a verdict)` : "",
+  const isCountInReason = isWarning && !row.version;
+  const failures = row.n_failed ? `, ${row.n_failed} failed` : "";
+  const notes = [
+    row.n_expected > 1 && !isCountInReason && `${row.n_finished} of ${row.n_expected} CCDs${failures}.`,
+    later.length > 1 && `${later.length} exposures await a verdict.`,
   ];
-  const notes = [...(isWarning ? [`${word}.`, reason] : []), ...missing];
+  // A warning comes first, because a phone shows only the start of the line.
+  const text = [isWarning && `${word}. ${reason}`, ...notes].filter(Boolean).join(" ");
 
   const link = el("a", { href: `/exposure/${row.exposure_id}` }, row.short_name);
-  const mark = { class: "mark", "data-mark": isWarning ? grade : "in_work", title: notes.join(" ") };
-  line.replaceChildren(el("span", mark, "Processing ", link, `${counts.join("")}. `, notes.join(" ")));
+  const mark = { class: "mark", "data-mark": isWarning ? grade : "in_work", title: text };
+  line.replaceChildren(el("span", mark, isWarning ? "" : "Processing ", link, text && `: ${text}`));
 }

@@ -46,7 +46,7 @@ export function showTile(box, tile, row, goals) {
   }
   if (judged?.state === "ok" || (judged && tile.id === "mount")) notes.unshift(judged.text);
   else if (judged) notes.splice(0, notes.length, judged.text);
-  if (value === null) notes.unshift(!row ? "no exposure yet" : !(row.version || row.n_finished) ? "not processed yet" : row.headline.mark === "in_work" ? "not measured yet" : tile.needs ? `needs ${tile.needs}` : "not measured");
+  if (value === null) notes.unshift(!row ? "no exposure yet" : !(row.version || row.n_finished) ? "not processed yet" : row.headline.mark === "in_work" ? "not measured yet" : tile.needs && !row.is_spectrum && row.headline.mark !== "bad" ? `needs ${tile.needs}` : "not measured");
   if (value !== null && row.is_provisional) notes.push(`from ${row.n_finished} CCD${row.n_finished === 1 ? "" : "s"} so far`);
   setText(note, notes.join(" · "));
   note.title = note.textContent;
