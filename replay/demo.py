@@ -232,9 +232,8 @@ class Demo:
         for exposure in self.simulator.exposures:
             n_sequences = sum(n >= MIN_SEQUENCE_LENGTH for n in n_by_sequence.values())
             n_required_builds = n_sequences if exposure.sees_sky else 0
-            max_open = (
-                1 if self.is_builtin_night or (self._is_watched and exposure.sees_sky) else MAX_EXPOSURES_IN_PROGRESS
-            )
+            awaits_verdict = self.is_builtin_night or (self._is_watched and exposure.sees_sky)
+            max_open = 1 if awaits_verdict else MAX_EXPOSURES_IN_PROGRESS
             self._wait_until(partial(may_expose, self.progress, n_required_builds=n_required_builds, max_open=max_open))
             self._wait_until(lambda: time.monotonic() >= self._pause_end_s)
             if find_purpose(exposure.image_type, vars(exposure)) is Purpose.CALIBRATION:

@@ -100,7 +100,7 @@ class LiveNight:
         self._ids_with_detector_data: set[int] = set()
         self._highest_numbered_id: int | None = None
         self._cached_rows: dict[int, tuple[AvailableRoles | None, ExposureRow]] = {}
-        self._newest_id: int | None = None
+        self._newest_first: tuple[int, ...] = ()
         self._clock_epoch = 0
         """The latest epoch of the camera's clock."""
         self.has_gone_back = False
@@ -300,9 +300,7 @@ class LiveNight:
     @property
     def newest(self) -> int | None:
         """Id of the newest exposure, or `None` in an empty night."""
-        if self._newest_id not in self.exposures:  # Cached, because every page requests it.
-            self._newest_id = max(self.exposures, default=None, key=self._sort_key)
-        return self._newest_id
+        return next(iter(self._sort_exposures()), None)
 
     def find_current(self, now: datetime) -> int | None:
         """Return the id of the exposure whose verdict applies."""
@@ -365,7 +363,7 @@ class LiveNight:
 
     def newest_first(self) -> list[int]:
         """Return the ids of all exposures."""
-        return sorted(self.exposures, key=self._sort_key, reverse=True)
+        return list(self._sort_exposures())
 
     def row(self, exposure_id: int) -> ExposureRow:
         """Return one exposure as a row of the night.
@@ -444,6 +442,11 @@ class LiveNight:
             self._is_interval_cached = False
         return day_obs == self.day_obs
 
+    def _sort_exposures(self) -> tuple[int, ...]:
+        if len(self._newest_first) != len(self.exposures):  # Cached, because every page requests the newest ones.
+            self._newest_first = tuple(sorted(self.exposures, key=self._sort_key, reverse=True))
+        return self._newest_first
+
     def _sort_key(self, exposure_id: int) -> tuple[int, int]:
         """Return a key that sorts by time: the sequence number, corrected for a clock or a counter that was set back."""
         sequence_key, tiebreaker = order_in_night(exposure_id)
@@ -481,7 +484,7 @@ class LiveNight:
     def _register_update(self, exposure_id: int, at: datetime | None, clock_epoch: int = 0) -> LiveExposure:
         live_exposure = self.exposures.setdefault(exposure_id, LiveExposure(exposure_id))
         live_exposure.clock_epoch = clock_epoch or live_exposure.clock_epoch
-        self._newest_id = None
+        self._newest_first = ()
         self._cached_rows.pop(exposure_id, None)
         self._highest_numbered_id = max(self._highest_numbered_id or exposure_id, exposure_id, key=chronological_key)
         if at is not None:

@@ -159,7 +159,8 @@ function isLeftOut(tile, row) {
   if (firstOf(row?.metrics, tile.keys) !== null) return false;
   if (row?.is_spectrum && tile.id !== "seeing" && tile.id !== "transparency") return true;
   // Stars give the defocus only where it stands out, whereas wavefront sensors measure it in every exposure.
-  if (tile.id === "focus") return (isSingleCcd || order.some((one) => one.version)) && !(row?.pipelines.length > 1 && isMeasured({ keys: ["wavefront_focus_offset_um"] }));
+  const awaitsWavefront = row?.pipelines.length > 1 && isMeasured({ keys: ["wavefront_focus_offset_um"] });
+  if (tile.id === "focus") return !awaitsWavefront && (isSingleCcd || order.some((one) => one.version));
   return (tile.is_optional || isImported(row)) && !isMeasured(tile);
 }
 
