@@ -22,6 +22,7 @@ MIDDLE_OF_SWEEP = 2026112000006
 
 
 @pytest.mark.slow("a night and its replay")
+@pytest.mark.timeout(900)
 def test_shedding_and_a_flat_in_the_middle_of_a_sweep_are_repeated(tmp_path, monkeypatch):
     monkeypatch.setenv("RAPID_CAMERA_PATH", "")
     (tmp_path / "Busy.yaml").write_text(CAMERA_YAML)
