@@ -15,10 +15,6 @@ from payloads.verdict.signals import BaselineQuantity, Signals
 from payloads.verdict.star_shapes import has_rings, has_trails
 from payloads.verdict.verdict import Check, NotMeasured, UnmeasuredCode
 from rapid.base.text.plurals import pluralize
-from rapid.definitions.exposure.models import ImageType
-
-PREPARATORY_TYPES = frozenset({ImageType.ACQ, ImageType.CWFS, ImageType.FOCUS})
-"""Exposures that serve their purpose under thin cloud, so that an unknown transparency does not qualify their grade."""
 
 MAX_USABLE_MISS_FACTOR = 1.1
 """Maximum factor by which a usable exposure may miss a configured limit."""
@@ -184,8 +180,7 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
     if features.psf is not None and on_fwhm is None and signals.blur.expected_fwhm is None:
         unmeasured.append(("baseline", "Usual FWHM", "this telescope has no other exposures in focus yet"))
     if signals.light.extinction is None and on_flux is not None and on_flux.limit is not None:
-        code = "" if features.setup.image_type in PREPARATORY_TYPES else UnmeasuredCode.TRANSPARENCY
-        unmeasured.append((code, "Transparency", _explain_missing_flux(signals)))
+        unmeasured.append((UnmeasuredCode.TRANSPARENCY, "Transparency", _explain_missing_flux(signals)))
     if features.psf is not None and features.setup.monitor_arcsec is None:
         unmeasured.append(("seeing_monitor", "Seeing monitor", "neither the header nor the site's monitor has a value"))
     return [NotMeasured(code=code, what=what, why=why) for code, what, why in unmeasured]

@@ -10,6 +10,7 @@ from payloads.measured import as_finite_float
 from payloads.night.exposures import measured_transparency
 from payloads.night.totals import is_for_focus
 from payloads.verdict.models import CauseKind
+from payloads.verdict.verdict import UnmeasuredCode, Verdict
 from rapid.board.dispatch.replies import QUEUED_REASON
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
@@ -37,6 +38,9 @@ from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureS
 
 WAVEFRONT_PREFIX = "wavefront_"
 """Prefix of metrics from wavefront sensors."""
+
+PREPARATORY_TYPES = frozenset({ImageType.ACQ, ImageType.CWFS, ImageType.FOCUS})
+"""Exposures that serve their purpose under thin cloud. Only their details say that the transparency is unknown."""
 
 
 DetectorStatuses = Mapping[int, LiveDetectorStatus | DetectorStatus]
@@ -83,7 +87,7 @@ def make_row(
         names_not_read_out, ((detector.name, detector.state, detector.reason) for detector in missing_detectors)
     )
     if summary is not None and (summary.n_finished or not summary.n_expected):
-        headline = make_verdict_headline(summary.verdict, missing_notes)
+        headline = make_verdict_headline(_drop_needless_notes(summary), missing_notes)
         if stored and stored.verdict and summary.verdict and stored.verdict.judgement is not summary.verdict.judgement:
             note = f"This is the grade with hindsight. At the time, it was {stored.verdict.judgement.word}."
             headline = headline.model_copy(update={"also": [*headline.also, note]})
@@ -152,6 +156,14 @@ def make_row(
         first_seen=live_exposure.first_seen,
         updated=live_exposure.updated,
     )
+
+
+def _drop_needless_notes(summary: ExposureSummary) -> Verdict | None:
+    verdict = summary.verdict
+    if verdict is None or summary.image_type not in PREPARATORY_TYPES:
+        return verdict
+    kept = tuple(entry for entry in verdict.not_measured if entry.code != UnmeasuredCode.TRANSPARENCY)
+    return verdict.model_copy(update={"not_measured": kept})
 
 
 def _collect_checked_values(summary: ExposureSummary | None) -> dict[str, CheckedValue]:

@@ -6,7 +6,7 @@ import pytest
 from playwright.sync_api import expect
 
 from payloads.verdict.features.detectors import count_pending
-from payloads.verdict.verdict import NotMeasured, UnmeasuredCode
+from payloads.verdict.verdict import NotMeasured, UnmeasuredCode, Verdict
 from tests.integration.rapid.display.test_verdict_on_pages import gather
 from tests.unit.rapid.display.test_headline import blurred
 
@@ -86,3 +86,12 @@ def test_an_exposure_without_any_result_replaces_the_verdict(page, stage):
     stage.post(2, [0])
     stage.fail(0)
     expect(page.locator("#verdict .word")).to_have_text("Not processed")
+
+
+@pytest.mark.parametrize(("image_type", "word"), [("acq", "Good"), ("science", "Good (cloud not checked)")])
+def test_an_acquisition_has_no_note_on_cloud(page, stage, image_type, word):
+    unknown = NotMeasured(code=UnmeasuredCode.TRANSPARENCY, what="Transparency", why="there is no catalogue")
+    stage.post(2, image_type=image_type)
+    stage.finish(range(9))
+    gather(stage, Verdict(judgement="good", not_measured=(unknown,)))
+    expect(page.locator("#verdict .word")).to_have_text(word)
