@@ -64,12 +64,13 @@ def test_the_first_command_that_reads_the_night_has_its_grades_back(damaged):
 
 @pytest.mark.slow("starts all roles")
 def test_a_running_system_repairs_the_night_and_says_what_it_could_not_redo(damaged):
+    def has_ended():
+        # Other jobs may still run when the first sentence appears.
+        notes = run_rapid("night", "keep", DAY_OBS, env=damaged.environment).stderr
+        return "The earlier results of 3 exposures are kept" in notes and "may still change" not in notes
+
     damaged.environment["RAPID_BUILD_CALIBS"] = "true"
     with damaged.running(popen=ForkedProcess):
         wait_until(lambda: not list_unrepaired(damaged))
-        sentence = "The earlier results of 3 exposures are kept"
-        wait_until(
-            lambda: sentence in run_rapid("night", "keep", DAY_OBS, env=damaged.environment).stderr, interval_s=1
-        )
-        assert "may still change" not in run_rapid("night", "keep", DAY_OBS, env=damaged.environment).stderr
+        wait_until(has_ended, interval_s=1)
     assert list_unrepaired(damaged) == []
