@@ -149,6 +149,7 @@ class Alert(FrozenModel):
     over_at: datetime | None = Field(default=None, description="When it was resolved, UTC; None while it is firing.")
     seen_by: str = Field(default="", description="Name of the first person who has acknowledged it.")
     seen_at: datetime | None = Field(default=None, description="When it was acknowledged, UTC.")
+    acknowledged_action: str = Field(default="", description="The action that it gave when it was acknowledged.")
     resolution: Resolution | None = Field(default=None, description="Why it has stopped firing.")
     reopened_at: datetime | None = Field(default=None, description="UTC; when it fired again in the same episode.")
     raised_at: datetime | None = Field(default=None, description="UTC; when its severity last rose.")
@@ -184,7 +185,7 @@ class Alert(FrozenModel):
         """Return the alert updated with the current problem. It keeps its highest severity; a higher one notifies again."""
         changes: dict[str, Any] = {"first_key": self.problem.key} if problem.key != self.problem.key else {}
         if problem.severity.rank > self.problem.severity.rank:
-            changes |= {"seen_by": "", "seen_at": None, "raised_at": now}
+            changes |= {"seen_by": "", "seen_at": None, "acknowledged_action": "", "raised_at": now}
         else:
             problem = problem.model_copy(update={"severity": self.problem.severity})
         return self.model_copy(update={"trouble": problem, **changes})
@@ -194,12 +195,31 @@ class Alert(FrozenModel):
         return self.model_copy(update={"trouble": self.problem.as_history()})
 
     def as_shown(self) -> "Alert":
-        """Return the alert for a reader. Whoever has acknowledged it has taken on its action, which is then history."""
-        return self.as_history() if self.acknowledged_by else self
+        """Return the alert for a reader. An action that somebody has acknowledged is history, but a later one is not."""
+        _, action = self.problem.split_text()
+        return self.as_history() if action and action == self.acknowledged_action else self
+
+    def acknowledged(self, *, by: str, now: datetime) -> "Alert":
+        """Return the alert acknowledged with its present action. A later acknowledgement does not replace the first."""
+        if self.acknowledged_by:
+            return self
+        _, action = self.problem.split_text()
+        return self.model_copy(update={"seen_by": by, "seen_at": now, "acknowledged_action": action})
+
+    def with_analysis(self, request_id: str) -> "Alert":
+        """Return the alert with the request for its analysis, unless it has one."""
+        return self.model_copy(update={"request_id": self.request_id or request_id})
 
     def reopened(self, problem: AlertCondition, *, now: datetime) -> "Alert":
         """Return the alert firing again, with the severity of the relapse."""
-        changes = {"trouble": problem, "over_at": None, "resolution": None, "reopened_at": now, "raised_at": now}
+        changes = {
+            "trouble": problem,
+            "over_at": None,
+            "resolution": None,
+            "reopened_at": now,
+            "raised_at": now,
+            "acknowledged_action": "",
+        }
         return self.continued(problem, now=now).model_copy(update=changes)
 
     def to_event(self, status: str) -> dict[str, Any]:

@@ -5,7 +5,7 @@ resolution, and ``seen_by`` and ``seen_at`` record its acknowledgement. An *open
 """
 
 import json
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
@@ -31,7 +31,7 @@ MAX_LISTED_ALERTS = 2000
 FIRST_USE_ALERT_ID = 0
 """A placeholder alert id in the table of deliveries. Its row has the time at which a destination was first used."""
 
-ALERT_DETAIL_FIELDS = ("resolution", "reopened_at", "raised_at", "first_key")
+ALERT_DETAIL_FIELDS = ("resolution", "reopened_at", "raised_at", "first_key", "acknowledged_action")
 PROBLEM_DETAIL_FIELDS = ("action", "components", "last_met_at", "is_provisional", "is_recovering", "is_relapse")
 """Fields that are stored in the column ``details``, because earlier releases refuse a document that has them."""
 
@@ -120,21 +120,21 @@ class AlertStore(SqlStore):
         return [with_silence(alert, silences, now=now) for alert in alert_list]
 
     def acknowledge(self, camera: str, alert_id: int, *, by: str, now: datetime) -> Alert:
-        """Record who has acknowledged an alert. A later acknowledgement does not replace the first."""
+        """Record who has acknowledged an alert."""
         if not by.strip():
             raise BadRequestError("by", "must give the name of the person who acknowledges the alert")
-        return self._set_once(camera, alert_id, seen_by=by[:200], seen_at=now)
+        return self._update_alert(camera, alert_id, lambda alert: alert.acknowledged(by=by[:200], now=now))
 
     def link_analysis(self, camera: str, alert_id: int, request_id: str) -> Alert:
         """Record the id of the request for the analysis that an alert has started."""
-        return self._set_once(camera, alert_id, request_id=request_id)
+        return self._update_alert(camera, alert_id, lambda alert: alert.with_analysis(request_id))
 
-    def _set_once(self, camera: str, alert_id: int, **fields: Any) -> Alert:
+    def _update_alert(self, camera: str, alert_id: int, change: Callable[[Alert], Alert]) -> Alert:
         with self._begin("cannot write alerts") as connection:
             self._lock(connection, ALERT_LOCK)
-            alert = _get(connection, camera, alert_id)
-            is_set = any(getattr(alert, name) for name in fields)
-            return alert if is_set else _replace(connection, alert.model_copy(update=fields))
+            stored = _get(connection, camera, alert_id)
+            alert = change(stored)
+            return stored if alert == stored else _replace(connection, alert)
 
     def deliveries(self, camera: str, destination: str, *, now: datetime) -> list[tuple[Alert, str | None]]:
         """Return recent alerts, oldest first, each with the last state that a destination has received.
