@@ -17,6 +17,7 @@ from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp, find_newest_exposure
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
 from rapid.definitions.exposure.purpose import find_purpose
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
 from rapid.stores.alerts.models import MAX_READINGS, Alert, Reading
 from rapid.stores.results.models import DetectorState, ExposureSummary
@@ -352,7 +353,7 @@ class RecentExposures:
 
     def _is_next_image_expected(self, newest: AlertExposure, age: timedelta) -> bool:
         """Return whether another image is expected: in an unfinished sequence, or else at night or on sky until dawn."""
-        if 0 < (newest.values.get("group_index") or 0) < (newest.values.get("group_size") or 0):
+        if StoredMetadata(newest.values).is_group_unfinished:
             return True
         if not (self._camera.latitude_deg or self._camera.longitude_deg):
             return newest.is_sky  # the site is unknown

@@ -28,6 +28,7 @@ from payloads.verdict.verdict import (
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import DetectorState
 
@@ -284,13 +285,10 @@ def make_sweep_headline(
     size_unit
         The text after a FWHM.
     """
-    group_index, group_size = (
-        as_finite_float((header_values or {}).get(name)) for name in ("group_index", "group_size")
-    )
-    if group_index and group_size and group_index < group_size:
-        return headline.model_copy(
-            update={"reason": headline.reason or f"Focus sweep, exposure {group_index:.0f} of {group_size:.0f}."}
-        )
+    header = StoredMetadata(header_values or {})
+    if header.is_group_unfinished:
+        progress = f"Focus sweep, exposure {header.group_index} of {header.group_size}."
+        return headline.model_copy(update={"reason": headline.reason or progress})
     best_focus_mm, best_focus_error_mm = (
         as_finite_float(metrics.get("best_focus_mm")),
         as_finite_float(metrics.get("best_focus_error_mm")),

@@ -34,8 +34,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         camera=camera.name,
         image_type=summary.image_type,
         purpose=find_purpose(summary.image_type, summary.info),
-        is_sweep_unfinished=summary.image_type == ImageType.FOCUS
-        and 0 < (header.group_index or 0) < (header.group_size or 0),
+        is_sweep_unfinished=summary.image_type == ImageType.FOCUS and header.is_group_unfinished,
         is_said_closed=summary.info.get("can_see_sky") is False,
         begin=tai_to_utc(header.begin),
         exposure_time_s=header.exposure_time_s,

@@ -115,6 +115,11 @@ class StoredMetadata:
     optics = _LazyField(_as_optics)
 
     @property
+    def is_group_unfinished(self) -> bool:
+        """Whether the header says that more exposures of its group will follow."""
+        return 0 < (self.group_index or 0) < (self.group_size or 0)
+
+    @property
     def header_conflicts(self) -> tuple[HeaderConflict, ...]:
         """The contradictions that were found in the header."""
         stored = self.info.get("header_conflicts")
