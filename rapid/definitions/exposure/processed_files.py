@@ -27,7 +27,9 @@ MAX_STACKED = 100_000
 _BIAS_KEYS = ("ZEROCOR", "BIASCOR", "BIASCORR", "SUBBIAS", "SUBTRACT_BIAS")
 _DARK_KEYS = ("DARKCOR", "DARKCORR", "SUBDARK", "SUBTRACT_DARK")
 _FLAT_KEYS = ("FLATCOR", "FLATCORR", "FLAT_CORRECT")
-_STEP_NOT_APPLIED_VALUES = {"RAW", "OMIT", "PERFORM", "NO", "F", "0", "N", "FALSE", "NONE", "SKIPPED"}
+_STEP_NOT_APPLIED = re.compile(
+    r"RAW|OMIT(TED)?|PERFORM|SKIP(PED)?|DISABLED|OFF|N|NO|NOT[ _].*|F|FALSE|0(\.0*)?", re.IGNORECASE
+)
 _CALSTAT = re.compile(r"[BDFM]+")
 
 
@@ -191,10 +193,10 @@ def list_applied_calibs(values: HeaderValues) -> tuple[str, ...]:
 
 
 def _is_step_applied(values: HeaderValues, letter: str, keys: tuple[str, ...]) -> bool:
-    status = (values.text("CALSTAT") or "").upper().replace(" ", "")
+    status = re.sub(r"[ ,+]", "", values.text("CALSTAT") or "").upper()
     if _CALSTAT.fullmatch(status) and letter in status:
         return True
-    return any((values.text(key) or "NO").upper() not in _STEP_NOT_APPLIED_VALUES or values.is_set(key) for key in keys)
+    return any(values.is_set(key) or not _STEP_NOT_APPLIED.fullmatch(values.text(key) or "NO") for key in keys)
 
 
 def count_processing_indications(header: Mapping[str, Any], uri: str) -> int:
