@@ -75,6 +75,7 @@ def grade(quality):
 
 @pytest.mark.parametrize("kind", HITS)
 @pytest.mark.parametrize("n_hits", [0, 1, 3, 6, 12, 40, 150, 400, 1000])
+@pytest.mark.slow("measures frames with up to a thousand hits")
 def test_a_frame_without_stars_is_never_good(kind, n_hits):
     rng = np.random.default_rng(n_hits)
     light = scatter(rng, [HITS[kind](rng) for _ in range(n_hits)])

@@ -108,6 +108,7 @@ def test_a_night_is_judged_again_with_other_limits_and_nothing_is_stored(results
 
 
 @pytest.mark.parametrize("seed", range(3))
+@pytest.mark.slow("settles a night in several orders")
 def test_with_hindsight_the_order_of_processing_does_not_matter(tmp_path, seed):
     rng = np.random.default_rng(seed)
     losses_mag = [0.7, *rng.choice([0.0, 0.0, 0.2, 1.0], 5), 0.0]

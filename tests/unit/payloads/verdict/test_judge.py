@@ -1,6 +1,7 @@
 """The verdict on a summary: made with it, stored with it, and made again when more is known."""
 
 import pytest
+from structlog.testing import capture_logs
 
 from payloads.verdict.judge import judge
 from payloads.verdict.verdict import Judgement
@@ -99,7 +100,9 @@ def test_what_nobody_foresaw_leaves_the_verdict_open(results, monkeypatch):
         raise ZeroDivisionError("a number nobody foresaw")
 
     monkeypatch.setattr("rapid.judging.series.judge_features", fail)
-    add_verdict(summary, results, rows)
+    with capture_logs() as logs:
+        add_verdict(summary, results, rows)
+    assert any(entry.get("exc_info") for entry in logs)
     assert summary.verdict.judgement is Judgement.CANNOT_TELL
     assert "nobody foresaw" in summary.verdict.not_measured[0].why
 

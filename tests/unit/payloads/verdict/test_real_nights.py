@@ -30,6 +30,7 @@ def select_verdicts_between(name, first, last):
     return verdicts
 
 
+@pytest.mark.slow("judges a whole night")
 def test_an_unguided_photometric_night_has_only_trailed_exposures():
     night = judge_night("hatp32")
     assert {kind for _, verdict in night for kind in reported(verdict)} == {"motion"}

@@ -113,6 +113,7 @@ def test_a_file_that_could_be_misread_is_refused(tmp_path, text, reason):
         SeeingMonitor(str(path)).check()
 
 
+@pytest.mark.slow("parses a long file")
 def test_the_end_of_a_long_file_is_read_with_the_column_names_from_its_start(tmp_path):
     rows = "2026-11-20T00:00:00,1.5,2.0\n" * 40_000
     (path := tmp_path / "seeing.csv").write_text(f"time,airmass,seeing\n{rows}2026-11-21T03:12:00,1.2,0.83\n")
