@@ -130,10 +130,10 @@ def replay_with(tree: Path, night: str, stall_s: float) -> Outcome:
         except subprocess.TimeoutExpired:
             return Outcome(True, f"not over after {NIGHT_TIMEOUT_S:.0f} s", time.monotonic() - start)
     seconds = time.monotonic() - start
-    if result.returncode in {0, 3}:
-        return Outcome(
-            result.returncode == 3, result.stdout.strip().splitlines()[-1] if result.stdout.strip() else "", seconds
-        )
+    if result.returncode == 0:
+        return Outcome(False, "", seconds)
+    if result.returncode == 3:
+        return Outcome(True, result.stdout.strip().rpartition("\n")[2], seconds)
     message = next((line for line in reversed(result.stderr.splitlines()) if line[:1].isalpha()), "no message")
     return Outcome(True, f"{DOES_NOT_RUN}: {message}"[:200], seconds)
 
