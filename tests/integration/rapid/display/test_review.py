@@ -313,3 +313,24 @@ def test_the_plain_status_has_the_grades_of_the_pages(stage, url):
     assert re.search("Graded Usable by .+: a rare field\nComputed verdict: Bad", shown)
     assert len(re.findall(r"FWHM \d", shown)) == 1
     assert httpx.get(f"{url}/api/nights/{DAY_OBS}/last-hour", timeout=TIMEOUT_S).json()["text"] in shown
+
+
+@pytest.mark.browser
+def test_the_question_for_a_name_does_not_take_the_keys_that_grade(open_page, stage, url):
+    page = open_page(f"{url}/alerts", width=1366, height=768)
+    page.goto(f"{url}/night/{DAY_OBS}#token={TOKEN}")
+    expect(page.locator("#count")).to_have_text("12")
+    for key in ("ArrowDown", "b", "b", "b"):
+        page.keyboard.press(key)
+    expect(page.locator("#review output")).to_contain_text("graded Bad")
+    assert list(read_grades(stage).values()) == ["bad"] * 3
+
+    name_button = page.get_by_role("button", name="Give your name")
+    name_button.click()
+    page.locator("#token-name").fill("Night observer")
+    page.keyboard.press("Enter")
+    expect(name_button).to_be_hidden()
+    page.keyboard.press("u")
+    expect(page.locator("#review output")).to_contain_text("graded Usable")
+    authors = sorted(entry.author for entry in NightLog(stage.results.engine).entries("LATISS"))
+    assert authors == ["Night observer (token)", "observer", "observer", "observer"]

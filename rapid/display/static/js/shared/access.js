@@ -23,9 +23,21 @@ async function ask(method, url, body, more = {}) {
   return answer;
 }
 
-/** Send a change. Asks for the token if there is none or it was refused. */
+/** Whether a link has signed the user in, who has not given a name yet. */
+export const lacksName = () => Boolean(kept("rapid.from_link") && kept(TOKEN) && !kept(NAME));
+
+/** Send a change, after asking for a missing name. */
 export async function change(method, url, body, headers = {}) {
-  if (kept("rapid.from_link") && kept(TOKEN) && !kept(NAME)) await askForName();
+  if (lacksName()) await askForName();
+  if (lacksName()) throw new RequestError(401, { error: { code: "unauthorized", message: "Nothing was changed, because no name was given." } });
+  return changeAtOnce(method, url, body, headers);
+}
+
+/**
+ * Send a change even without a name. Keys that are pressed in a row need this, or a dialog would take them for the name.
+ * Asks for the token if there is none or it was refused.
+ */
+export async function changeAtOnce(method, url, body, headers = {}) {
   for (;;) {
     const hadToken = Boolean(kept(TOKEN));
     try {
@@ -42,12 +54,11 @@ export async function change(method, url, body, headers = {}) {
   }
 }
 
-/** A link signs in without a name, so ask for it before the first change. */
-async function askForName() {
+/** Ask for the name that later changes are recorded with. */
+export async function askForName() {
   const name = el("input", { id: "token-name", autocomplete: "name", maxlength: 64, required: true, pattern: ".*\\S.*" });
   const save = async () => keep(NAME, name.value.trim());
   await askForChange({ title: "Your name", note: "It is recorded with your changes, for the next observer.", fields: [["Name", name]], actions: [["Continue", save]] });
-  if (!kept(NAME)) throw new RequestError(401, { error: { code: "unauthorized", message: "Nothing was changed, because no name was given." } });
 }
 
 /** Ask the user for name and token; resolves to whether a token was given. */

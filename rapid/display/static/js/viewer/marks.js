@@ -1,6 +1,6 @@
 // Marked places. They are part of the view, and go to waiting scripts and to the other pages of this exposure.
 
-import { change } from "../shared/access.js";
+import { changeAtOnce } from "../shared/access.js";
 import { trimmedSpot } from "./overscans.js";
 import { MAX_MARKS } from "./viewstate.js";
 
@@ -36,7 +36,7 @@ export class Marks {
     const [x, y] = [spot.x, spot.y].map((value) => Number(value.toFixed(2)));
     this.add({ exposure_id: viewer.id, detector: spot.ccd.id, x, y });
     try {
-      await change("POST", `/api/exposures/${viewer.id}/detectors/${spot.ccd.id}/places`, { x, y });
+      await changeAtOnce("POST", `/api/exposures/${viewer.id}/detectors/${spot.ccd.id}/places`, { x, y });
       viewer.tell(`Marked ${spot.ccd.name} x ${x} y ${y}. Only scripts that are already waiting receive it.`);
     } catch (error) {
       viewer.tell(`Marked on this page only; it was not sent to scripts. ${error.message}`);

@@ -1,6 +1,6 @@
 // Select exposures of a night, grade them at once, and undo that.
 
-import { change } from "../shared/access.js";
+import { askForName, changeAtOnce, lacksName } from "../shared/access.js";
 import { setText } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
 import { firstOf } from "../shared/format.js";
@@ -67,6 +67,8 @@ export class Review {
     this.done = recallUndo(this.undoKey);
     this.listeners = listeners;
     this.bar = find("#review");
+    this.nameButton = find("#review-name");
+    this.nameButton.addEventListener("click", () => askForName().then(() => this.update()));
     /** @type {Record<string, () => void>} */
     this.keys = {
       g: () => this.grade("good"),
@@ -155,7 +157,7 @@ export class Review {
     const body = { exposure_ids: targets.map((row) => row.exposure_id), verdict };
     this.send(async () => {
       try {
-        this.done.push({ entries: await change("POST", `${this.url}/grades`, body), text });
+        this.done.push({ entries: await changeAtOnce("POST", `${this.url}/grades`, body), text });
       } catch (error) {
         for (const row of targets) this.failed.set(row.exposure_id, row.short_name);
         throw error;
@@ -169,7 +171,7 @@ export class Review {
     this.send(async () => {
       const last = this.done.at(-1);
       if (!last) return "Nothing to undo";
-      await change("POST", `${this.url}/retractions`, last.entries);
+      await changeAtOnce("POST", `${this.url}/retractions`, last.entries);
       this.done.pop();
       return `Undone: ${last.text}`;
     });
@@ -218,6 +220,7 @@ export class Review {
       button.disabled = !(isEnabled[button.value] ?? hasTargets);
     setText(find("[value=a]", this.bar), this.selected.size ? "Select none" : "Select all");
     setText(find("output", this.bar), this.status);
+    this.nameButton.hidden = !lacksName();
     this.listeners.onSelect();
   }
 }
