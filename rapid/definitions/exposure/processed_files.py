@@ -27,8 +27,9 @@ MAX_STACKED = 100_000
 _BIAS_KEYS = ("ZEROCOR", "BIASCOR", "BIASCORR", "SUBBIAS", "SUBTRACT_BIAS")
 _DARK_KEYS = ("DARKCOR", "DARKCORR", "SUBDARK", "SUBTRACT_DARK")
 _FLAT_KEYS = ("FLATCOR", "FLATCORR", "FLAT_CORRECT")
+_PROCESSING_KEYS = (*_BIAS_KEYS, *_DARK_KEYS, *_FLAT_KEYS, "CALSTAT", "CCDPROC", "PROCTYPE")
 _STEP_NOT_APPLIED = re.compile(
-    r"RAW|OMIT(TED)?|PERFORM|SKIP(PED)?|DISABLED|OFF|N|NO|NOT[ _].*|F|FALSE|0(\.0*)?", re.IGNORECASE
+    r"RAW|UNCALIBRATED|OMIT(TED)?|PERFORM|SKIP(PED)?|DISABLED|OFF|N|NO|NOT[ _].*|F|FALSE|0(\.0*)?", re.IGNORECASE
 )
 _CALSTAT = re.compile(r"[BDFM]+")
 
@@ -196,6 +197,10 @@ def _is_step_applied(values: HeaderValues, letter: str, keys: tuple[str, ...]) -
     status = re.sub(r"[ ,+]", "", values.text("CALSTAT") or "").upper()
     if _CALSTAT.fullmatch(status) and letter in status:
         return True
+    return _reports_step(values, keys)
+
+
+def _reports_step(values: HeaderValues, keys: tuple[str, ...]) -> bool:
     return any(values.is_set(key) or not _STEP_NOT_APPLIED.fullmatch(values.text(key) or "NO") for key in keys)
 
 
@@ -211,4 +216,5 @@ def count_processing_indications(header: Mapping[str, Any], uri: str) -> int:
     4
     """
     origin = find_origin(header, uri)
-    return origin.n_copy_signs + (origin.is_stack or origin.is_coadd)
+    reports_processing = _reports_step(HeaderValues(header), _PROCESSING_KEYS)
+    return origin.n_copy_signs + reports_processing + (origin.is_stack or origin.is_coadd)

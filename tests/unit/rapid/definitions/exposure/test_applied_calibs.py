@@ -3,7 +3,7 @@
 import pytest
 
 from rapid.definitions.exposure.header_values import HeaderValues
-from rapid.definitions.exposure.processed_files import list_applied_calibs
+from rapid.definitions.exposure.processed_files import count_processing_indications, list_applied_calibs
 
 
 @pytest.mark.parametrize("status", ["BD", "db", " B D ", "B,D", "B+D"])
@@ -19,3 +19,10 @@ def test_a_flag_or_a_description_reports_a_step(value):
 @pytest.mark.parametrize("value", [False, 0, 0.0, "", "None", "Off", "omit", "Disabled", "not applied", "NOT_DONE"])
 def test_a_denial_reports_no_step(value):
     assert list_applied_calibs(HeaderValues({"DARKCOR": value})) == ()
+
+
+@pytest.mark.parametrize("key", ["DARKCOR", "CALSTAT", "CCDPROC", "PROCTYPE"])
+@pytest.mark.parametrize("denial", [False, "RAW", "Off", "not applied", "UNCALIBRATED"])
+def test_a_raw_that_denies_a_step_is_told_from_its_calibrated_copy(key, denial):
+    assert count_processing_indications({key: denial}, "light.fits") == 0
+    assert count_processing_indications({key: "CALIBRATED"}, "light.fits") == 1
