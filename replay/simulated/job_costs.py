@@ -60,7 +60,7 @@ BUILT_IN_COSTS = {
     # The memory is the request of the present system's workers.
     "single_frame": JobCosts(core_s=62.0, memory_gb=4.0, source="bench/bench_stack.py, with all outputs written"),
 }
-"""The costs on the machine of the manual's benchmarks; other machines differ."""
+"""The costs in one run on the machine of the manual's benchmarks; other runs and machines differ."""
 
 N_EXPOSURES = 20
 """Number of recent exposures whose jobs are measured."""
