@@ -1,6 +1,6 @@
 """Read the raws of jobs, and make sure that each file is still the exposure that is wanted."""
 
-from rapid.board.dispatch.models import Job, Priority
+from rapid.board.dispatch.models import Job
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import has_assigned_number
 from rapid.errors import NotFoundError, RapidError, Retry, StoreError
@@ -62,7 +62,7 @@ class RawReader:
         try:
             return self.read(job, camera)
         except RawUnavailableError as error:
-            if not self.is_gone(error) or job.priority is not Priority.BACKLOG:
+            if not self.is_gone(error):
                 raise
             locator = self.make_locator(camera)
             own_results = self.find_stored_results(job)

@@ -8,6 +8,7 @@ from payloads.verification.models import Verification
 from rapid.errors import PayloadError
 from rapid.stores.results.models import CalibState
 from rapid.worker.raw_reader import RawGoneError, RawRemovedError
+from rapid.worker.run import RawUnavailableError
 from tests.integration.rapid.head.calibs.lab import A00, Lab
 
 LEVELS = (500, 1500, 4000, 8000, 15_000, 25_000, 40_000, 55_000, 70_000, 90_000, 105_000)
@@ -226,3 +227,17 @@ def test_a_campaign_does_not_wait_for_a_raw_that_was_measured_and_then_deleted(l
     with pytest.raises(RawRemovedError, match="its raw is gone") as caught:
         lab.process(exposure, run="campaign")
     assert caught.value.retry == "never"
+
+
+def test_the_newest_exposure_waits_for_its_raw_only_if_it_has_no_result(lab, tmp_path):
+    exposure = lab.take("bias")
+    _, raw = lab.taken[exposure]
+    moved = raw.rename(tmp_path / "away")
+    with pytest.raises(RawUnavailableError):
+        lab.process(exposure)
+
+    moved.rename(raw)
+    lab.process(exposure)
+    raw.unlink()
+    with pytest.raises(RawGoneError):
+        lab.process(exposure)
