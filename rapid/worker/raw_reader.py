@@ -10,6 +10,9 @@ from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.run import RawInput, RawUnavailableError
 
+RETAKE_RECORDING_MS = 30_000
+"""Time allowed for the head to record a retake, which it does a few seconds after it has queued the jobs [ms]."""
+
 
 class RawGoneError(RapidError):
     """Work cannot be repeated, because a raw is gone. Its stored result stays, so the job need neither wait nor fail."""
@@ -62,7 +65,7 @@ class RawReader:
         try:
             return self.read(job, camera)
         except RawUnavailableError as error:
-            if not self.is_gone(error):
+            if not self.is_gone(error) or _may_be_unrecorded_retake(job):
                 raise
             locator = self.make_locator(camera)
             own_results = self.find_stored_results(job)
@@ -100,6 +103,11 @@ def read_raw_of_result(locator: RawLocator, result: DetectorResult) -> RawInput:
     if (file := locator.locate(raw)) is None:
         raise RawUnavailableError.replaced(result.provenance.raw, result.exposure)
     return _read_raw(raw.uri_in(file), result.exposure, result.detector)
+
+
+def _may_be_unrecorded_retake(job: Job) -> bool:
+    """Return whether it is too early to tell if the stored result is that of another image."""
+    return job.replaced_ms is not None and job.claimed_ms - job.replaced_ms < RETAKE_RECORDING_MS
 
 
 def _read_raw(uri: str, exposure_id: int, detector: int) -> RawInput:

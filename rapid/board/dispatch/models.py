@@ -164,6 +164,7 @@ class Job(FrozenModel):
     time_limit_ms: int
     posted_ms: int = Field(description="Redis time at which it was enqueued.")
     claimed_ms: int = Field(description="Redis time of the claim.")
+    replaced_ms: int | None = Field(default=None, description="Redis time at which its batch last got replaced raws.")
     config: dict[str, Any] = Field(default_factory=dict)
     inputs: tuple[int, ...] = ()
     mode: WorkerMode = Field(default=WorkerMode.CONSUMING, description="Worker mode at the time of the claim.")

@@ -100,10 +100,16 @@ local function unpark(c, worker)
   end
 end
 
+-- The fields of a batch that encode_jobs needs.
+local function read_job_fields(c, batch)
+  return redis.call('HMGET', c.P .. 'batch:' .. batch, 'spec', 'posted_ms', 'replaced_ms')
+end
+
 -- Encode the message that gives a worker jobs of one batch. Each entry is: detector, URI of the raw, attempt, token.
-local function encode_jobs(c, batch, entries, class, lease_ms, posted_ms, claimed_ms, spec)
+local function encode_jobs(c, batch, entries, class, lease_ms, claimed_ms, fields)
+  local spec, posted_ms, replaced_ms = unpack(fields)
   return cjson.encode({batch = batch, jobs = entries, mode = c.mode, priority = class, lease_ms = lease_ms, posted_ms = tonumber(posted_ms),
-    claimed_ms = claimed_ms}) .. '\n' .. spec
+    claimed_ms = claimed_ms, replaced_ms = tonumber(replaced_ms or '')}) .. '\n' .. spec
 end
 
 -- Lease jobs of one batch to a worker. Returns the message for it: the jobs as JSON, a newline, and the batch's spec.
@@ -116,7 +122,7 @@ local function lease(c, jobs, worker, pool, score, is_own)
   end
   local f = c.batches[batch]
   if not f then
-    f = redis.call('HMGET', P .. 'batch:' .. batch, 'spec', 'posted_ms')
+    f = read_job_fields(c, batch)
     c.batches[batch] = f
   end
   local raws = query_many('HMGET', P .. 'raws:' .. batch, detectors)
@@ -147,7 +153,7 @@ local function lease(c, jobs, worker, pool, score, is_own)
       redis.call('ZADD', P .. 'stealable:' .. name, c.now, worker.id)
     end
   end
-  return encode_jobs(c, batch, entries, class, real_lease_ms(c, worker.lease_ms), f[2], c.now, f[1])
+  return encode_jobs(c, batch, entries, class, real_lease_ms(c, worker.lease_ms), c.now, f)
 end
 
 local function send_to_worker(c, id, message)

@@ -128,9 +128,9 @@ local function encode_held_jobs(c, worker)
   if not batch then
     return nil
   end
-  local f = redis.call('HMGET', P .. 'batch:' .. batch, 'spec', 'posted_ms')
+  local f = read_job_fields(c, batch)
   set_job_timers(c, 'L', jobs, c.now + lease_time(c, worker.lease_ms))
-  return encode_jobs(c, batch, entries, class, real_lease_ms(c, worker.lease_ms), f[2], tonumber(since), f[1])
+  return encode_jobs(c, batch, entries, class, real_lease_ms(c, worker.lease_ms), tonumber(since), f)
 end
 
 -- Record that a worker is alive. Heartbeats are not enough: a worker that finishes a job within each third of a lease,

@@ -73,7 +73,7 @@ redis.register_function('rapid_v1_take_again', function(keys, args)
   if f[3] == '1' then
     return -2
   end
-  redis.call('HSET', P .. 'batch:' .. batch, 'info', args[3])
+  redis.call('HSET', P .. 'batch:' .. batch, 'info', args[3], 'replaced_ms', c.now)
   local detectors = {}
   for detector, uri in pairs(cjson.decode(args[2])) do
     local reason = redis.call('HGET', P .. 'reasons:' .. batch, detector) or ''

@@ -71,6 +71,8 @@ async def test_the_results_of_a_replaced_raw_are_recomputed(board: JobQueue, cal
         board.complete(running, {"sky_level_adu": 1.0})
     jobs = [board.claim(worker(name)) for name in ("w0", "w1", "w2")]
     assert {job.raw_uri for job in jobs} == {"/new/0", "/new/1", "/new/2"}
+    assert running.replaced_ms is None
+    assert all(running.claimed_ms <= job.replaced_ms <= job.claimed_ms for job in jobs)
     assert done < {job.detector for job in jobs}
     for job in jobs:
         board.complete(job, {"sky_level_adu": 2.0})

@@ -205,7 +205,7 @@ class Lab:
 
     # The worker
 
-    def _job(self, exposure: int, pipeline: str, inputs: tuple[int, ...], run: str, config: dict[str, Any]) -> Job:
+    def make_job(self, exposure: int, pipeline: str, inputs: tuple[int, ...], run: str, config: dict[str, Any]) -> Job:
         kind, path = self.taken[exposure]
         return Job(
             job_id=f"{run}/{exposure}/{pipeline}/{DETECTOR}",
@@ -230,7 +230,7 @@ class Lab:
         name = pipeline or {"spot": "quicklook", "science": "quicklook"}.get(
             self.taken[exposure][0].value, self.taken[exposure][0].value
         )
-        result = self.worker.run_job(self._job(exposure, name, (), run, config)).result
+        result = self.worker.run_job(self.make_job(exposure, name, (), run, config)).result
         assert result is not None
         self.results.put_result(result)
         return result
@@ -240,7 +240,7 @@ class Lab:
         for exposure in exposures:
             if not self.results.results(exposure, run="prompt"):
                 self.process(exposure)
-        job = self._job(
+        job = self.make_job(
             exposures[-1], f"build_{kind}", tuple(exposures), run, {f"build_{kind}": config} if config else {}
         )
         result = self.worker.run_job(job).result

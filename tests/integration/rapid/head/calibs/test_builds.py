@@ -241,3 +241,13 @@ def test_the_newest_exposure_waits_for_its_raw_only_if_it_has_no_result(lab, tmp
     raw.unlink()
     with pytest.raises(RawGoneError):
         lab.process(exposure)
+
+
+@pytest.mark.parametrize(("claimed_ms", "error"), [(1000, RawUnavailableError), (600_000, RawGoneError)])
+def test_a_replaced_raw_is_not_given_up_before_the_head_can_have_recorded_a_retake(lab, claimed_ms, error):
+    exposure = lab.take("bias")
+    lab.process(exposure)
+    lab.taken[exposure][1].unlink()
+    job = lab.make_job(exposure, "bias", (), "prompt", {})
+    with pytest.raises(error):
+        lab.worker.run_job(job.model_copy(update={"replaced_ms": 0, "claimed_ms": claimed_ms}))

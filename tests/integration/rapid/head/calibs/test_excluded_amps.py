@@ -157,7 +157,7 @@ def test_an_exposure_whose_raw_could_not_be_read_is_left_out(make, state):
     summary = lab.summarise(last).model_copy(
         update={"exposure": unreadable, "seq_num": unreadable % 100_000, "detectors": {DETECTOR: status}}
     )
-    job = lab._job(exposures[-1], "build_bias", tuple(sorted([*exposures, unreadable])), "prompt", {})
+    job = lab.make_job(exposures[-1], "build_bias", tuple(sorted([*exposures, unreadable])), "prompt", {})
     with pytest.raises(PayloadError, match=f"no result of exposure {unreadable}"):
         lab.worker.run_job(job)  # the exposure has no summary yet
     lab.results.put_summary(summary)
