@@ -28,6 +28,7 @@ from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_dr
 from rapid.gather.verdict import add_verdict
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
+from rapid.stores.results.afterburner import without_afterburner
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.provenance import summarise_provenance
 from rapid.stores.results.recent_results import RecentResults
@@ -83,6 +84,10 @@ class SummaryMaker:
         start_s = time.perf_counter()
         summary = summarise(gather_job, run=gather_job.batch.run)
         stored_results = self.recent_results.results_of(summary)
+
+        if gather_job.finished - gather_job.results.keys():
+            gather_job = _add_stored_metrics(gather_job, stored_results)
+            summary = summarise(gather_job, run=gather_job.batch.run)
 
         earlier: list[ExposureSummary] = []
         if summary.version > 1 and any(result.detector not in gather_job.finished for result in stored_results):
@@ -201,6 +206,16 @@ class SummaryMaker:
         summary.metrics |= field_metrics(camera, {result.detector: result.metrics for result in detector_results})
         summary.metrics |= moon_metrics(summary.info, camera)
         summary.metrics |= sky_brightness(summary.metrics, summary.info, pixel_scale_arcsec=camera.pixel_scale_arcsec)
+
+
+def _add_stored_metrics(gather_job: GatherJob, results: Iterable[DetectorResult]) -> GatherJob:
+    """Return a gather job with the metrics of all finished detectors, which the job queue keeps only for new batches."""
+    stored = {
+        result.detector: without_afterburner(result).metrics
+        for result in results
+        if result.detector in gather_job.finished
+    }
+    return gather_job.model_copy(update={"results": stored | gather_job.results})
 
 
 def _add_provenance(summary: ExposureSummary, detector_results: Iterable[DetectorResult], *, start_s: float) -> None:
