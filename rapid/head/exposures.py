@@ -117,7 +117,7 @@ class ArrivingExposure:
     expected_by_pipeline: dict[str, frozenset[int]] = field(default_factory=dict)
     """Detectors that each enqueued batch expects, by pipeline."""
     finished_by_pipeline: dict[str, frozenset[int]] | None = None
-    """Detectors that already had stored results at its first arrival, by pipeline. They are not processed again."""
+    """Detectors that had stored results before its batches were enqueued, by pipeline. They are not processed again."""
 
     choice: ProcessingChoice | None = None
     """The pipelines and detectors to process. Chosen once, so that control changes affect only later exposures."""
@@ -145,7 +145,7 @@ class ArrivingExposure:
         return self.headers.winner
 
     def list_finished_before(self, pipeline: str) -> frozenset[int]:
-        """Return the detectors that had results of a pipeline at its first arrival."""
+        """Return the detectors that had results of a pipeline before its batch was enqueued."""
         return (self.finished_by_pipeline or {}).get(pipeline, frozenset())
 
     def forget_headers_before(self, replacement: RawHeader) -> None:

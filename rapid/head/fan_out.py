@@ -274,13 +274,21 @@ class FanOut:
         return set(replacements.values())
 
     async def _recover_history(self, exposure: ArrivingExposure, info: ExposureInfo) -> None:
-        """Look up once which results an exposure already has, and its stamp. A guider's header has no time for one."""
-        if exposure.finished_by_pipeline is None:
+        """Look up which results an exposure already has, and its stamp. A guider's header has no time for one."""
+        if exposure.finished_by_pipeline is None or await self._has_expired_batch(exposure):
             exposure.finished_by_pipeline = await asyncio.to_thread(
                 self._results.finished_detectors, self._camera.name, exposure.exposure_id, run=PROMPT
             )
         if exposure.stamp is None and not info.is_anonymous_guider:
             exposure.stamp = await self._find_stamp(exposure, info)
+
+    async def _has_expired_batch(self, exposure: ArrivingExposure) -> bool:
+        """Return whether the job queue has forgotten results that were made since the exposure's first arrival."""
+        for pipeline in exposure.expected_by_pipeline:
+            key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline)
+            if not await self._job_queue.has_batch(key):
+                return True
+        return False
 
     async def _find_stamp(self, exposure: ArrivingExposure, info: ExposureInfo) -> ArrivalStamp:
         """Return the stamp that an earlier head has given to an exposure, or else a new one."""

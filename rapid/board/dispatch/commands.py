@@ -378,8 +378,14 @@ class JobQueueCommands(WorkerCommands):
         return decode_state(reply) if reply else None
 
     @operation
+    def has_batch(self, key: BatchKey) -> RedisOperation[bool]:
+        """Return whether a batch is in Redis."""
+        n_keys = yield Command(("EXISTS", f"{self.prefix}batch:{key.id}"))
+        return bool(n_keys)
+
+    @operation
     def raws(self, key: BatchKey) -> RedisOperation[dict[int, str]]:
-        """Return the URIs of a batch's raws by detector; empty if the batch is not in Redis."""
+        """Return the URIs of a batch's raws by detector. Only the newest batches keep those of ended jobs."""
         reply = yield Command(("HGETALL", f"{self.prefix}raws:{key.id}"))
         return {int(detector): uri.decode() for detector, uri in decode_pairs(reply).items()}
 
