@@ -204,6 +204,8 @@ valkey:
   persistent: false
   guests: {rapid-latiss: LATISS}
   volume: {storageClass: rook-ceph-block}
+  # Both cameras need less than half of this, which leaves room for a whole night's backlog.
+  maxMemory: 1Gi
   resources: {requests: {cpu: 500m, memory: 1Gi}, limits: {memory: 2Gi, ephemeral-storage: 6Gi}}
 
 pooler:

@@ -144,6 +144,8 @@ valkey:
   tls: false
   # -- Whether the data are on a volume. Without one, Valkey leaves a lost node sooner, and the head rebuilds the data.
   persistent: true
+  # -- The memory beyond which Valkey refuses new work, such as 1Gi. The default and maximum is 70 % of the pod's limit.
+  maxMemory: ""
   volume: {size: 5Gi, accessMode: ReadWriteOnce}
   resources:
     requests: {cpu: 100m, memory: 128Mi, ephemeral-storage: 100Mi}

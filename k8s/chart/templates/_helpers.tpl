@@ -140,6 +140,24 @@ imagePullSecrets:
 app.kubernetes.io/component: valkey{{ if not .Values.valkey.persistent }}, rapid/storage: ephemeral{{ end }}
 {{- end }}
 
+{{/* A quantity of memory in whole MiB. */}}
+{{- define "rapid.mebibytes" -}}
+{{- $units := dict "" 1 "m" 0.001 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- $unit := regexFind "[A-Za-z]*$" (toString .) }}
+{{- divf (mulf (trimSuffix $unit (toString .)) (get $units $unit)) 1048576 | int }}
+{{- end }}
+
+{{/* Valkey's maxmemory in MiB. The rest of the pod's memory is for fragmentation, and for the process that saves the data. */}}
+{{- define "rapid.valkeyMaxMemory" -}}
+{{- $podLimit := dig "limits" "memory" "" .resources }}
+{{- $largest := div (mul 7 (include "rapid.mebibytes" ($podLimit | default "1Gi"))) 10 }}
+{{- $wanted := include "rapid.mebibytes" (.maxMemory | default (printf "%dMi" $largest)) | int }}
+{{- if and $podLimit (gt $wanted $largest) }}
+{{- fail (printf "valkey.maxMemory must be at most %dMi, which is 70 %% of valkey.resources.limits.memory" $largest) }}
+{{- end }}
+{{- $wanted }}
+{{- end }}
+
 {{/* The users of Valkey whose passwords are in Vault, separated by spaces. */}}
 {{- define "rapid.valkeyUsers" -}}
 head worker gather display publish ingest operator{{ if .Values.scripts.enabled }} script{{ end }}

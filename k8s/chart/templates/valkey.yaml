@@ -22,6 +22,10 @@ spec:
   template:
     metadata:
       labels: {app.kubernetes.io/name: valkey, {{ include "rapid.valkeySelector" . }}}
+      {{- with .Values.valkey.maxMemory }}
+      # Valkey reads its settings only when it starts.
+      annotations: {rapid/max-memory: {{ quote . }}}
+      {{- end }}
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
@@ -137,7 +141,7 @@ data:
     appendfsync everysec
     aof-load-truncated yes
     save ""
-    maxmemory 700mb
+    maxmemory {{ include "rapid.valkeyMaxMemory" .Values.valkey }}mb
     maxmemory-policy noeviction
     notify-keyspace-events K$
 {{- include "rapid.budget" (dict "name" "valkey") }}

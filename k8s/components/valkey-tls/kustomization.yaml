@@ -21,7 +21,7 @@ patches:
         appendfsync everysec
         aof-load-truncated yes
         save ""
-        maxmemory 700mb
+        maxmemory 716mb
         maxmemory-policy noeviction
         notify-keyspace-events K$
 - target: {kind: Deployment, name: rapid-elastic}

@@ -36,7 +36,7 @@ data:
     appendfsync everysec
     aof-load-truncated yes
     save ""
-    maxmemory 700mb
+    maxmemory 716mb
     maxmemory-policy noeviction
     notify-keyspace-events K$
 ---

@@ -72,7 +72,7 @@ data:
     appendfsync everysec
     aof-load-truncated yes
     save ""
-    maxmemory 700mb
+    maxmemory 716mb
     maxmemory-policy noeviction
     notify-keyspace-events K$
 ---

@@ -184,6 +184,10 @@ def test_the_list_of_secrets_has_the_format_of_phalanx():
         ("workers.science.resources.requests.memroy=1Gi", "memroy"),
         ("telemetry.usr=x", "usr"),
         ("priorities.backlog=5", "must not be above"),
+        ("valkey.maxMemory=1.5Gi", "at most 1433Mi"),
+        ("valkey.resources.limits.memory=1Gi", "at most 716Mi"),
+        ("valkey.maxMemory=700mb", "maxMemory"),
+        ("valkey.maxMemory=0Mi", "maxMemory"),
         ("volumes.calibs.path=null", "path"),
         ("tolerations[0].efect=NoSchedule", "efect"),
         ("duties={aos}", "active_optics"),
@@ -341,6 +345,33 @@ def test_the_valkey_of_the_summit_leaves_a_lost_node_at_once():
         selector = find(objects, "Service", name)[0]["spec"]["selector"].items()
         assert selector <= pod["metadata"]["labels"].items()
         assert not selector <= former_labels.items()
+
+
+@pytest.mark.parametrize(
+    ("values", "n_mebibytes"),
+    [
+        ("valkey.enabled=true", 716),
+        ("valkey.resources.limits.memory=512Mi", 358),
+        ("valkey.resources.limits.memory=2G", 1334),
+        ("valkey.resources.limits.memory=4294967296", 2867),
+        ("valkey.resources.limits.memory=null", 716),
+        ("valkey.resources.limits.memory=null,valkey.maxMemory=8Gi", 8192),
+        ("valkey.maxMemory=0.5Gi", 512),
+    ],
+)
+def test_the_memory_of_valkey_is_a_value_that_fits_its_pod(values, n_mebibytes):
+    (settings,) = find(render_chart(f"--set={values}"), "ConfigMap", "rapid-valkey-settings")
+    assert f"maxmemory {n_mebibytes}mb" in settings["data"]["valkey.conf"].splitlines()
+
+
+def test_a_new_limit_of_memory_restarts_valkey():
+    pods = [
+        find(render_chart(*SUMMIT, f"--set=valkey.maxMemory={size}"), "Deployment", "rapid-valkey")[0]["spec"][
+            "template"
+        ]
+        for size in ("1Gi", "1200Mi")
+    ]
+    assert pods[0] != pods[1]
 
 
 def test_the_prometheus_of_the_summit_selects_our_targets_and_rules():
