@@ -142,7 +142,7 @@ class RoleSettings(Settings, DisplayOptions):
     queue_retention_s: float = Field(
         default=216_000.0,
         ge=60,
-        description="Time for which Redis keeps an exposure's jobs after their last change [s]. Results are not affected.",
+        description="Maximum time for which Redis keeps an exposure's jobs after their last change [s]. Results are not affected.",
     )
     drain_s: float = Field(
         default=25.0, ge=0, description="Time that a stopping worker has to finish its current job [s]."

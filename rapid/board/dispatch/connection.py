@@ -24,7 +24,7 @@ from rapid.base.runtime.backoff import backoff_delays, wait_for_event
 from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.board.dispatch.address import list_clients, open_client, parse_redis_url
 from rapid.board.dispatch.address_watch import count_moves
-from rapid.board.dispatch.library import VERSION, is_loaded, library_source
+from rapid.board.dispatch.library import VERSION, is_loaded, make_load_command
 from rapid.board.dispatch.redis_errors import (
     FAILOVER_ERRORS,
     as_rapid_error,
@@ -34,6 +34,7 @@ from rapid.board.dispatch.redis_errors import (
 )
 from rapid.board.dispatch.redis_operation import MAX_BLOCK_S, Command, RedisOperation
 from rapid.board.dispatch.shortened_replies import execute_truncated, execute_truncated_async
+from rapid.board.dispatch.upgrade import replace_library
 from rapid.errors import StoreError
 
 __all__ = ["AsyncConnection", "BlockingConnection", "as_rapid_error"]
@@ -139,7 +140,7 @@ class _Connection:
                     Command(("FUNCTION", "LIST", "LIBRARYNAME", f"rapid_{VERSION}"))
                 )
                 if not is_loaded(loaded_libraries):
-                    yield from self._send_with_retries(Command(("FUNCTION", "LOAD", "REPLACE", library_source())))
+                    yield from self._replace_library_steps()
             except StoreError as error:
                 if loaded_libraries and accepts_other_release and is_not_permitted(error):
                     return
@@ -148,6 +149,12 @@ class _Connection:
                     raise
             else:
                 return
+
+    def _replace_library_steps(self) -> _Steps[None]:
+        try:
+            yield from replace_library()
+        except RedisError:  # This attempt waits for the server, or reports the error.
+            yield from self._send_with_retries(make_load_command())
 
     def _send_with_retries(self, command: Command) -> _Steps[Any]:
         """Send a command until it gets a reply, fails permanently, or runs out of retries."""

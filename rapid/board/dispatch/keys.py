@@ -15,6 +15,7 @@ from rapid.definitions.camera.names import canonical_name
 from rapid.errors import ConfigurationError
 
 BATCH_EXPIRY = "with the batch"
+TRIMMED_EXPIRY = "entries: when trimmed"
 WAKE_EXPIRY = "60 s"
 
 
@@ -58,10 +59,10 @@ KEYS = (
     KeySpec("unsettled:BATCH", "set", "head, worker", "all", BATCH_EXPIRY, "expected detectors for which the gather still waits"),
     KeySpec("finished:BATCH", "set", "worker", "gather", BATCH_EXPIRY, "detectors with a result"),
     KeySpec("reasons:BATCH", "hash", "head, worker", "gather", BATCH_EXPIRY, "detectors without a result: `state|reason`"),
-    KeySpec("raws:BATCH", "hash", "head", "all", BATCH_EXPIRY, "URI of the raw, by detector"),
-    KeySpec("metrics:BATCH", "hash", "worker", "gather", BATCH_EXPIRY, "short metrics as JSON, by detector"),
-    KeySpec("attempts:BATCH", "hash", "worker", "worker", BATCH_EXPIRY, "number of attempts, by detector"),
-    KeySpec("leases:BATCH", "hash", "worker", "all", BATCH_EXPIRY, "last lease: `token|worker|class|since|state`"),
+    KeySpec("raws:BATCH", "hash", "head", "all", TRIMMED_EXPIRY, "URI of the raw, by detector"),
+    KeySpec("metrics:BATCH", "hash", "worker", "gather", TRIMMED_EXPIRY, "short metrics as JSON, by detector"),
+    KeySpec("attempts:BATCH", "hash", "worker", "worker", TRIMMED_EXPIRY, "number of attempts, by detector"),
+    KeySpec("leases:BATCH", "hash", "worker", "all", TRIMMED_EXPIRY, "last lease: `token|worker|class|since|state`"),
     KeySpec("queue:POOL", "zset", "head", "worker", "entries: with the batch", "jobs for any worker of the pool"),
     KeySpec("held:POOL", "zset", "head", "timers", "entries: grace time", "jobs reserved for the worker that has their calibs loaded"),
     KeySpec("own:POOL:WORKER", "zset", "head", "worker", "with the worker", "jobs of detectors whose calibs the worker has"),

@@ -25,6 +25,11 @@ def library_source() -> str:
     return f"{source}\nredis.register_function('{name}', function() return 1 end)\n"
 
 
+def make_load_command() -> Command:
+    """Return the command that loads the library, in place of that of another release."""
+    return Command(("FUNCTION", "LOAD", "REPLACE", library_source()))
+
+
 def is_loaded(listing: object) -> bool:
     """Whether a ``FUNCTION LIST`` reply contains exactly this library."""
     name = library_source().rsplit("redis.register_function('", 1)[1].split("'", 1)[0]

@@ -21,7 +21,7 @@ BACKLOG_AGE_MS = 12 * 3600 * 1000
 """Maximum age of a job in the backlog of older exposures. After that, its detector is processed only on request."""
 
 BATCH_TTL_MS = 60 * 3600 * 1000
-"""Time after its last change at which an exposure's batch of jobs expires from Redis. The database keeps its results."""
+"""Time after its last change at which a batch expires from Redis. A finished one does so sooner (``17_trimming.lua``)."""
 
 IDLE_WAIT_S = 5.0
 """Default time for which an asyncio worker's claim waits for a job."""
@@ -52,7 +52,7 @@ class JobQueueSettings:
     backlog_age_ms
         Time after the arrival of the last raw at which unprocessed jobs leave the backlog.
     batch_ttl_ms
-        Time after the last change of a batch at which it is deleted, unless the batch has its own ``ttl_ms``.
+        Maximum time for which a batch is kept after its last change, unless the batch has its own ``ttl_ms``.
     outage_s
         Time for which a call is retried while the server is unavailable.
     """

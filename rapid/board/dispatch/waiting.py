@@ -1,7 +1,7 @@
 """Explain from the job queue alone why exposures have no verdict (quality grade): waiting jobs and unusable raw files."""
 
 from rapid.board.dispatch.models import Event, EventKind, JobQueueStatus, WorkerMode
-from rapid.board.dispatch.redis_operation import Command, RedisOperation, decode_pairs
+from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.board.dispatch.replies import decode_events
 from rapid.errors import Retry
 
@@ -63,21 +63,21 @@ def explain_waiting_jobs(prefix: str, status: JobQueueStatus) -> RedisOperation[
 
 def list_newly_quarantined(prefix: str, status: JobQueueStatus) -> RedisOperation[list[Event]]:
     """Return the events of raws that were quarantined tonight and have not been replaced, newest first."""
-    kinds = {EventKind.RAW_QUARANTINED, EventKind.JOB_FINISHED}
+    kinds = {EventKind.RAW_QUARANTINED, EventKind.JOB_STARTED, EventKind.JOB_FINISHED}
     events = yield from _read_recent_events(prefix, kinds, status.now_ms - MAX_QUARANTINE_AGE_MS)
-    while events and events[-1].kind is EventKind.JOB_FINISHED:
-        events.pop()  # a result that is older than every quarantine cannot be from a replacement file
-    raw_uris_by_batch: dict[str | None, dict[bytes, bytes]] = {}
-    newest_event_by_uri: dict[object, Event] = {}
-    for event in events:
-        uri = event.data.get("uri")
-        if event.kind is EventKind.JOB_FINISHED:
-            if event.batch_id not in raw_uris_by_batch:
-                keys_and_values = yield Command(("HGETALL", f"{prefix}raws:{event.batch_id}"))
-                raw_uris_by_batch[event.batch_id] = decode_pairs(keys_and_values)
-            uri = raw_uris_by_batch[event.batch_id].get(str(event.detector).encode(), b"").decode(errors="replace")
-        newest_event_by_uri.setdefault(uri, event)
-    return [event for event in newest_event_by_uri.values() if event.kind is EventKind.RAW_QUARANTINED]
+
+    uris_by_job: dict[tuple[str | None, int | None], object] = {}
+    quarantined: dict[object, Event] = {}
+    for event in reversed(events):
+        job = event.batch_id, event.detector
+        if event.kind is EventKind.JOB_STARTED:
+            uris_by_job[job] = event.data.get("raw_uri")
+        elif event.kind is EventKind.JOB_FINISHED:
+            quarantined.pop(uris_by_job.get(job), None)
+        else:
+            quarantined.pop(event.data.get("uri"), None)  # The newest event takes the last place.
+            quarantined[event.data.get("uri")] = event
+    return list(reversed(quarantined.values()))
 
 
 def _read_recent_events(prefix: str, kinds: set[EventKind], since_ms: int) -> RedisOperation[list[Event]]:

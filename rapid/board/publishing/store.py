@@ -14,7 +14,7 @@ CHECKPOINTS_KEY = "publish_marks"
 SENT_TIMES_KEY = "publish_sent"
 
 SENT_TIMES_TTL_S = 3 * 86_400
-"""Expiry of the send times [s], which is as long as Redis keeps the time at which an exposure was enqueued."""
+"""Expiry of the send times [s], which an exposure's timeline shows."""
 
 STATUS_TTL_S = 60
 """Expiry of the status [s]. It is rewritten at least every ten seconds, so it expires only if no publish role runs."""

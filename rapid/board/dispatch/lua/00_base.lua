@@ -16,6 +16,7 @@
 --   lease    a worker's temporary claim on a job: token|worker|class|since|state. The class is current or backlog, and
 --            the state is held, done, failed, released or expired.
 --   settled  a detector for which the gather no longer waits, with or without a result
+--   trimmed  a batch that no longer has the entries of its ended jobs; see 17_trimming.lua
 --   parked   an idle worker that is blocked, waiting for a job
 --   timer    member of the sorted set of timers: a letter and the id of its object:
 --            L job lease ends, R job is retried, H reservation of a batch's jobs for their preferred workers ends,
@@ -23,6 +24,7 @@
 --            M worker mode has changed, D dead letter (record of a failed job) is deleted
 
 local MAX_EVENTS = 20000
+local MAX_SHARED_EVENT_BYTES = 4000 -- the stream is limited by its number of entries, so each must be small
 local MAX_DEAD_LETTERS = 5000
 local DEAD_LETTER_TTL_MS = 10 * 86400000
 local MAX_RECENT_BATCHES = 5000
@@ -94,12 +96,25 @@ local function emit(c, kind, batch, detector, data)
     'batch', batch or '', 'detector', detector or '', 'data', data or '{}')
 end
 
--- Emit the events of several detectors as one entry, with comma-separated detectors and a list of data. Readers split it.
-local function emit_all(c, kind, batch, detectors, data)
-  if #detectors == 1 then
-    return emit(c, kind, batch, detectors[1], data[1])
+-- Emit the events of some detectors as one entry, with comma-separated detectors and a list of data. Readers split it.
+local function emit_together(c, kind, batch, detectors, data, first, last)
+  if first == last then
+    return emit(c, kind, batch, detectors[first], data[first])
   end
-  emit(c, kind, batch, table.concat(detectors, ','), '[' .. table.concat(data, ',') .. ']')
+  emit(c, kind, batch, table.concat(detectors, ',', first, last), '[' .. table.concat(data, ',', first, last) .. ']')
+end
+
+-- Emit the events of several detectors, in as few entries as their size allows.
+local function emit_all(c, kind, batch, detectors, data)
+  local first, n_bytes = 1, 0
+  for i = 1, #detectors do
+    if i > first and n_bytes + #data[i] > MAX_SHARED_EVENT_BYTES then
+      emit_together(c, kind, batch, detectors, data, first, i - 1)
+      first, n_bytes = i, 0
+    end
+    n_bytes = n_bytes + #data[i]
+  end
+  emit_together(c, kind, batch, detectors, data, first, #detectors)
 end
 
 local function count(c, what, n)

@@ -138,7 +138,7 @@ local function lease(c, jobs, worker, pool, score, is_own)
     attempts[2 * i - 1], attempts[2 * i] = detector, attempt
     leases[2 * i - 1], leases[2 * i] = detector, tokens[i] .. rest
     affinity[2 * i - 1], affinity[2 * i] = detector, worker.id
-    event_data[i] = event_prefix .. attempt .. '}'
+    event_data[i] = event_prefix .. attempt .. ',"raw_uri":' .. cjson.encode(raws[i] or '') .. '}'
   end
   emit_all(c, 'job_started', batch, detectors, event_data)
   call_many('HSET', P .. 'attempts:' .. batch, attempts)

@@ -10,6 +10,21 @@ local function read_detector_lease(c, batch, detector)
   return read_lease(redis.call('HGET', c.P .. 'leases:' .. batch, detector))
 end
 
+-- Returns the detectors whose jobs are running, and the time at which the last job has ended; 0 if none has.
+local function summarise_leases(c, batch)
+  local running, last_ms = {}, tonumber(redis.call('HGET', c.P .. 'batch:' .. batch, 'last_ms') or 0)
+  local leases = redis.call('HGETALL', c.P .. 'leases:' .. batch)
+  for i = 1, #leases, 2 do
+    local since, state = string.match(leases[i + 1], '|(%d+)|(%a+)$')
+    if state == 'held' then
+      running[#running + 1] = leases[i]
+    elseif state == 'done' or state == 'failed' then
+      last_ms = math.max(last_ms, tonumber(since))
+    end
+  end
+  return running, last_ms
+end
+
 -- End leases of one batch and worker. Each entry records how it ended, to distinguish a repeated call from a late one.
 -- Returns the worker, if it is registered. With stays_busy, the caller sets the worker's next state itself.
 local function end_leases(c, batch, detectors, tokens, id, class, state, stays_busy)

@@ -194,7 +194,9 @@ local function finish(c, batch, results, id, class, stays_busy)
   end
   emit_all(c, 'job_finished', batch, detectors, results.metrics)
   call_many('SADD', P .. 'finished:' .. batch, detectors)
-  call_many('HSET', P .. 'metrics:' .. batch, metrics)
+  if is_among_newest(c, batch) then
+    call_many('HSET', P .. 'metrics:' .. batch, metrics)
+  end
   local settled = 0
   for from = 1, #detectors, 1000 do
     settled = settled + redis.call('SREM', P .. 'unsettled:' .. batch, unpack(detectors, from, math.min(from + 999, #detectors)))
@@ -209,6 +211,11 @@ local function finish(c, batch, results, id, class, stays_busy)
   redis.call('HSET', P .. 'costs', pipeline, string.format('%.3f', mean_ms + NEWEST_JOB_WEIGHT * (each_ms - mean_ms)))
   reschedule_after_result(c, batch)
   return worker
+end
+
+-- Whether a detector has its result, but no lease any more by which a repeated completion could be recognised.
+local function is_trimmed_result(c, batch, detector, token)
+  return not token and redis.call('SISMEMBER', c.P .. 'finished:' .. batch, detector) == 1
 end
 
 -- complete: ARGV maximum number of next jobs, then job, token, metrics (JSON) of each finished job. Returns the message
@@ -242,7 +249,7 @@ register_freeing('rapid_v1_complete', function(keys, args)
         table.insert(group.metrics, args[i + 2])
       elseif token == args[i + 1] and state == 'done' then
         last_id = id -- a repeated call: the first reply was lost
-      else
+      elseif not is_trimmed_result(c, batch, detectors[batch][n], token) then
         count(c, 'refused')
         answer[#answer + 1] = args[i]
       end

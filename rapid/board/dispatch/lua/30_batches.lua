@@ -151,6 +151,7 @@ redis.register_function('rapid_v1_post', function(keys, args)
     redis.call('SADD', P .. 'pools', options.pool)
     redis.call('ZADD', P .. 'recent', c.now, batch)
     redis.call('ZREMRANGEBYRANK', P .. 'recent', 0, -1 - MAX_RECENT_BATCHES)
+    trim_displaced_batch(c)
     count(c, 'posted')
   else
     options.order = options.order + (options.lead or 0)
@@ -303,6 +304,7 @@ local function expire_backlog(c, batch)
   if expired > 0 then
     count(c, 'expired', expired)
     schedule_gather(c, batch)
+    trim_batch(c, batch)
   end
   return expired
 end

@@ -8,20 +8,11 @@ local function read_batch_state(c, batch)
   if not f[1] then
     return nil
   end
-  local running, last_ms = {}, tonumber(f[5] or '0')
-  local leases = redis.call('HGETALL', P .. 'leases:' .. batch)
-  for i = 1, #leases, 2 do
-    local since, state = string.match(leases[i + 1], '|(%d+)|(%a+)$')
-    if state == 'held' then
-      running[#running + 1] = leases[i]
-    elseif (state == 'done' or state == 'failed') and tonumber(since) > last_ms then
-      last_ms = tonumber(since)
-    end
-  end
+  local running, last_ms = summarise_leases(c, batch)
   for i = 1, #f do
     f[i] = f[i] or ''
   end
-  f[6] = f[5] ~= '' and string.format('%.0f', last_ms) or ''
+  f[6] = f[5] ~= '' and string.format('%.0f', math.max(last_ms, tonumber(f[5]))) or ''
   f[#f + 1] = is_current(c, f[3], make_score(f[12], f[11])) and 'current' or 'backlog'
   return {batch, f, redis.call('SMEMBERS', P .. 'expected:' .. batch), redis.call('SMEMBERS', P .. 'waiting:' .. batch), running,
     redis.call('SMEMBERS', P .. 'finished:' .. batch), redis.call('HGETALL', P .. 'reasons:' .. batch),
@@ -61,7 +52,7 @@ local OLD_NIGHT_TTL_MS = 600000
 local function expire_soon_if_old(c, batch)
   local P = c.P
   local f = redis.call('HMGET', P .. 'batch:' .. batch, 'pool', 'order')
-  local newest = string.match(c.control['newest:' .. f[1]] or '', '^%d+') or 0
+  local newest = read_last_order(c, f[1])
   local is_old = math.floor(f[2] * 2 / SCORES_PER_NIGHT) < math.floor(newest * 2 / SCORES_PER_NIGHT)
   if is_old and string.sub(batch, 1, 7) == 'prompt.'
       and redis.call('SCARD', P .. 'finished:' .. batch) == redis.call('SCARD', P .. 'expected:' .. batch) then
@@ -92,6 +83,7 @@ register_freeing('rapid_v1_complete_gather', function(keys, args)
   touch(c, batch)
   expire_soon_if_old(c, batch)
   schedule_gather(c, batch)
+  trim_batch(c, batch)
   return version
 end)
 

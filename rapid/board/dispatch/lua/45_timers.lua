@@ -172,8 +172,9 @@ register_freeing('rapid_v1_tick', function(keys, args)
   return wait_ms and real_ms(c, wait_ms) or -1
 end)
 
--- claim_gather: ARGV gatherer, lease_ms. Returns a gather, or the time until the next gather or
--- timer is due (-1: none known). A process that waits for gathers also runs the timers.
+-- claim_gather: ARGV gatherer, lease_ms, and 1 if it reads missing metrics from the results store. One of version 0.7.0
+-- does not, and so leaves trimmed batches to others. Returns a gather, or the time until the next gather or timer is due
+-- (-1: none known). A process that waits for gathers also runs the timers.
 register_freeing('rapid_v1_claim_gather', function(keys, args)
   local c = context(keys)
   local P, best, best_order, best_due = c.P, nil, nil, nil
@@ -184,15 +185,15 @@ register_freeing('rapid_v1_claim_gather', function(keys, args)
     local order = tonumber(redis.call('HGET', P .. 'batch:' .. due[i], 'order') or '')
     if not order then
       redis.call('ZREM', P .. 'gathers', due[i])
-    elseif not best or order > best_order then
+    elseif (not best or order > best_order) and (args[3] or not lacks_metrics(c, due[i])) then
       best, best_order, best_due = due[i], order, tonumber(due[i + 1])
     end
   end
   if best then
     redis.call('ZREM', P .. 'gathers', best)
   end
-  local first = redis.call('ZRANGE', P .. 'gathers', 0, 0, 'WITHSCORES')
   if not best then
+    local first = redis.call('ZRANGEBYSCORE', P .. 'gathers', string.format('(%.0f', c.now), '+inf', 'WITHSCORES', 'LIMIT', 0, 1)
     local wait_ms = math.min(first[2] and first[2] - c.now or math.huge, timer_ms or math.huge)
     return {wait_ms < math.huge and real_ms(c, math.max(wait_ms, 1)) or -1}
   end

@@ -1,0 +1,92 @@
+-- Trimming: the job queue holds work, and the results store holds the history. See 00_base.lua for the terms.
+--
+-- The entries for single detectors are nearly all of a batch's memory. Only the newest batches keep them once their jobs
+-- have ended. The others keep the sets by which a late raw gets its summary and a duplicate is recognised.
+
+local N_UNTRIMMED_BATCHES = 64 -- as many as a display reads at its start
+local FINISHED_TTL_MS = 24 * 3600000 -- one day, so that the memory is level from the second night on
+
+-- The order of the newest exposure that a pool has had, however long ago.
+local function read_last_order(c, pool)
+  return tonumber(string.match(c.control['newest:' .. pool] or '', '^%d+') or 0)
+end
+
+-- Whether a batch is one of the last that were enqueued, or is of the newest exposure.
+local function is_among_newest(c, batch)
+  local rank = redis.call('ZREVRANK', c.P .. 'recent', batch)
+  if rank and rank < N_UNTRIMMED_BATCHES then
+    return true
+  end
+  local fields = read_batch(c, batch, 'pool', 'order')
+  return tonumber(fields.order) == read_last_order(c, fields.pool)
+end
+
+-- Returns the detectors whose jobs have ended for good, and whether any other may still get a result: one that is
+-- unsettled, deferred, quarantined or failed.
+local function list_ended_detectors(c, batch)
+  local ended = redis.call('SMEMBERS', c.P .. 'finished:' .. batch)
+  local is_open = redis.call('SCARD', c.P .. 'unsettled:' .. batch) > 0
+
+  local reasons = redis.call('HGETALL', c.P .. 'reasons:' .. batch)
+  for i = 1, #reasons, 2 do
+    local detector, reason = reasons[i], reasons[i + 1]
+    if reason == 'superseded|' .. EXPIRED_REASON then
+      ended[#ended + 1] = detector
+    elseif not string.find(reason, '^excluded') then
+      is_open = true
+    end
+  end
+  return ended, is_open
+end
+
+local function delete_detector_entries(c, batch, detectors)
+  local _, last_ms = summarise_leases(c, batch)
+  redis.call('HSET', c.P .. 'batch:' .. batch, 'last_ms', string.format('%.0f', last_ms))
+
+  redis.call('DEL', c.P .. 'metrics:' .. batch)
+  for _, name in ipairs({'raws:', 'leases:', 'attempts:'}) do
+    call_many('HDEL', c.P .. name .. batch, detectors)
+  end
+end
+
+local function has_current_summary(c, batch)
+  local fields = read_batch(c, batch, 'version', 'gathering', 'gathered_n')
+  local is_pending = fields.version == '0' or fields.gathering == '1' or redis.call('ZSCORE', c.P .. 'gathers', batch)
+  return not is_pending and not has_new_outcomes(c, batch, tonumber(fields.gathered_n))
+end
+
+-- Free what a batch no longer needs. Call this when it leaves the newest ones, and whenever its work may have ended.
+local function trim_batch(c, batch)
+  local pool = redis.call('HGET', c.P .. 'batch:' .. batch, 'pool')
+  if not pool or is_among_newest(c, batch) then
+    return
+  end
+
+  local ended, is_open = list_ended_detectors(c, batch)
+  delete_detector_entries(c, batch, ended)
+
+  -- A request's batch may be read until its answer, and a build is repeated in its batch if its calibs come late.
+  local may_expire_early = string.find(batch, '^prompt%.') and pool ~= BUILD_POOL
+  if may_expire_early and not is_open and has_current_summary(c, batch) then
+    redis.call('ZADD', c.P .. 'timers', 'LT', c.now + FINISHED_TTL_MS, 'B' .. batch)
+  end
+end
+
+-- Trim the batch that a new one has displaced from the newest ones.
+local function trim_displaced_batch(c)
+  local displaced = redis.call('ZREVRANGE', c.P .. 'recent', N_UNTRIMMED_BATCHES, N_UNTRIMMED_BATCHES)[1]
+  if displaced then
+    trim_batch(c, displaced)
+  end
+end
+
+-- Whether the metrics of some finished detectors are only in the results store.
+local function lacks_metrics(c, batch)
+  return redis.call('HLEN', c.P .. 'metrics:' .. batch) < redis.call('SCARD', c.P .. 'finished:' .. batch)
+end
+
+-- trim: ARGV batch. For the batches that an earlier release has left untrimmed.
+register_freeing('rapid_v1_trim', function(keys, args)
+  trim_batch(context(keys), args[1])
+  return 1
+end)

@@ -1,0 +1,1 @@
+"""The summit's nights at their real size, made from recorded messages."""
