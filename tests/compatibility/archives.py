@@ -32,7 +32,7 @@ def _unpack_once(commit: str) -> tempfile.TemporaryDirectory:
 
 def pack(folder: Path, commit: str) -> None:
     """Write the archive of a commit."""
-    with tarfile.open(ARCHIVES / f"{commit}.tar.xz", "x:xz") as archive:
+    with tarfile.open(ARCHIVES / f"{commit}.tar.xz", "x:xz", preset=9) as archive:  # It finds distant copies.
         archive.add(folder, arcname=".")
 
 

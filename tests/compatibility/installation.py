@@ -16,6 +16,16 @@ SMALL_CAMERA = "NoScaleCam"
 MOSAIC_CAMERA = "TestCam205"
 CALIB_CAMERA = "CalibCam"
 TOKEN = "not-a-secret"
+CAMERA_YAML = f"""\
+name: {CAMERA}
+base: TestCam205
+only: [R22_S11, R22_S12]
+scale_down: 2
+code: TY
+"""
+
+WITHOUT_PICTURES = {"RAPID_DRAW_PLOTS": "false", "RAPID_DRAW_MOSAICS": "false"}
+"""Settings for the parts of an archive that need no pictures, which cannot be compressed."""
 
 
 class Installation:
@@ -82,6 +92,17 @@ class Installation:
             process.send_signal(signal.SIGINT)
             with process.stdout:
                 process.wait(120)
+
+    @contextlib.contextmanager
+    def running_roles(self, redis_url: str, *roles: str, popen: type = subprocess.Popen) -> Iterator[None]:
+        """Run some roles of this release on a server."""
+        self.environment |= {"RAPID_REDIS_URL": redis_url, "RAPID_RAWS": str(self.folder / "raws")}
+        with contextlib.ExitStack() as stack:
+            for role in roles:
+                process = self.start("-m", "rapid", role, source=None, popen=popen)
+                stack.callback(process.wait, 120)
+                stack.callback(process.terminate)
+            yield
 
 
 def open_installation(folder: Path, camera: str) -> Installation:

@@ -10,6 +10,7 @@ people leave behind is there too. The subfolder ``small`` has three nights of a 
 ``mosaic`` has some CCDs of a large camera, ``imported`` has a night of LSSTComCam from ConsDB's tables, and ``donuts`` has the
 stamps of one of LSSTCam's corners. ``calibs`` has calibs of every origin and state, ``admissions`` has masters of every
 standing, and ``spectrum`` has a night of LATISS. ``played`` is one of the recorded nights, as this tree has accepted it.
+``unconfirmed_flat``, ``kept_results``, ``shadow_outputs`` and ``job_queue`` are described in the modules that write them.
 """
 
 import argparse
@@ -27,9 +28,11 @@ from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.store import open_results
 from replay.checking.golden_nights import NIGHTS
-from tests.compatibility.installation import CAMERA, Installation
+from tests.compatibility.installation import CAMERA, CAMERA_YAML, Installation
 from tests.compatibility.write_admissions import write_admissions
 from tests.compatibility.write_calibs import write_calibs
+from tests.compatibility.write_job_queue import write_job_queue
+from tests.compatibility.write_kept_results import write_kept_results
 from tests.compatibility.write_nights import (
     keep_board,
     post,
@@ -38,18 +41,13 @@ from tests.compatibility.write_nights import (
     write_season,
     write_spectrum,
 )
+from tests.compatibility.write_shadow_outputs import write_shadow_outputs
+from tests.compatibility.write_unconfirmed_flat import write_unconfirmed_flat
 from tests.integration.rapid.importing.test_import import CCDS, QUICKLOOK, VISIT1, write_table
 from tests.support.corner_frames import corner_frames
 from tests.support.waiting import wait_until
 
 DAY_OBS = 20261120
-CAMERA_YAML = f"""\
-name: {CAMERA}
-base: TestCam205
-only: [R22_S11, R22_S12]
-scale_down: 2
-code: TY
-"""
 PIPELINES = """\
 pipelines:
   - name: quicklook
@@ -203,6 +201,10 @@ if __name__ == "__main__":
     write_calibs(wanted / "calibs")
     write_admissions(wanted / "admissions")
     write_spectrum(wanted / "spectrum")
+    write_unconfirmed_flat(wanted / "unconfirmed_flat")
+    write_kept_results(wanted / "kept_results")
+    write_shadow_outputs(wanted / "shadow_outputs")
+    write_job_queue(wanted / "job_queue")
     shutil.copytree(NIGHTS / "ocs_session", wanted / "played")
     write_imported_night(wanted / "imported")
     write_donut_stamps(wanted / "donuts")

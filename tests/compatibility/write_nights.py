@@ -16,7 +16,16 @@ import redis
 from astropy.io import fits
 
 from rapid.stores.results.store import ResultsStore, open_results
-from tests.compatibility.installation import MOSAIC_CAMERA, SMALL_CAMERA, TOKEN, Installation, open_installation
+from tests.compatibility.installation import (
+    CAMERA,
+    CAMERA_YAML,
+    MOSAIC_CAMERA,
+    SMALL_CAMERA,
+    TOKEN,
+    WITHOUT_PICTURES,
+    Installation,
+    open_installation,
+)
 from tests.support.small_cameras import make_sky
 from tests.support.waiting import TIMEOUT_S, wait_until
 
@@ -104,11 +113,36 @@ def wait_for_summaries(results: ResultsStore, camera: str, day_obs: int, n_expos
 def open_small_telescope(folder: Path) -> Installation:
     """Return an installation without raws, whose camera is defined from one."""
     system = open_installation(folder, SMALL_CAMERA)
+    system.environment |= WITHOUT_PICTURES
     write_raw(folder, 20261120, 0)
     with contextlib.chdir(folder / "cameras"):
         system.rapid("camera", "new", folder / "raws")
     (folder / "raws/20261120_000.fits").unlink()
     return system
+
+
+def open_two_ccds(folder: Path, n_exposures: int) -> Installation:
+    """Return an installation of `CAMERA`, with simulated exposures of the sky that have yet to arrive."""
+    system = open_installation(folder, CAMERA)
+    system.environment |= WITHOUT_PICTURES
+    (folder / f"cameras/{CAMERA}.yaml").write_text(CAMERA_YAML)
+
+    blocks = [{"kind": "science", "n": n_exposures, "physical_filter": "r_57"}]
+    plan = {"camera": CAMERA, "day_obs": 20261120, "seed": 14, "stars_per_detector": 40, "blocks": blocks}
+    (folder / "plan.yaml").write_text(json.dumps(plan))
+    system.rapid("replay", "simulate", folder / "plan.yaml", "--out", folder / "later")
+    shutil.rmtree(folder / "later/truth")
+    return system
+
+
+def deliver_files(folder: Path, seq_num: int, *, without: str | None = None) -> None:
+    """Let the remaining files of such an exposure arrive, except for the raw of the CCD that ``without`` names."""
+    for file in sorted(folder.glob(f"later/raws/*/*_{seq_num:06d}/*")):
+        if not file.name.endswith(f"_{without}.fits"):
+            target = folder / file.relative_to(folder / "later")
+            target.parent.mkdir(parents=True, exist_ok=True)
+            file.touch()  # A file that is older than the head counts as archival.
+            file.rename(target)
 
 
 def write_season(folder: Path) -> None:
@@ -180,7 +214,8 @@ def remove_unstored(folder: Path, subfolders: Iterable[str], *, keeps_job_queue:
     """Remove the logs, the job queue and some more subfolders, and put the whole database into one file."""
     with contextlib.closing(sqlite3.connect(folder / "data/results.sqlite")) as connection:
         connection.execute("PRAGMA wal_checkpoint(TRUNCATE)")
-    for name in ("data/logs", *subfolders):
+    shutil.rmtree(folder / "data/logs", ignore_errors=True)  # Only `rapid up` writes logs.
+    for name in subfolders:
         shutil.rmtree(folder / name)
 
     if not keeps_job_queue:

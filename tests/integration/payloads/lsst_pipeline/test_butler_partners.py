@@ -1,6 +1,8 @@
 """Tasks that combine several raws run once, in the job of the last one, whichever job comes first."""
 
 import json
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -74,14 +76,20 @@ class Site:
         return frame.metrics
 
 
-@pytest.fixture
-def site(tmp_path):
-    Butler.makeRepo(tmp_path)
-    with Butler.from_config(tmp_path, run="raws") as butler:
+@contextmanager
+def make_site(folder: Path) -> Iterator[Site]:
+    Butler.makeRepo(folder)
+    with Butler.from_config(folder, run="raws") as butler:
         butler.registry.registerDatasetType(
             DatasetType("raw", RAW_DIMENSIONS, "StructuredDataDict", universe=butler.dimensions)
         )
-        yield Site(tmp_path, butler)
+        yield Site(folder, butler)
+
+
+@pytest.fixture
+def site(tmp_path):
+    with make_site(tmp_path) as created:
+        yield created
 
 
 def counts_and_note(metrics: dict, label: str) -> tuple:
