@@ -5,15 +5,17 @@ import pytest
 from replay.pytest_plugin import play_night
 from replay.recording.files import read_recording
 from tests.compatibility.archives import unpack
+from tests.compatibility.offers import COMMITS
 
 
 @pytest.mark.slow("a whole night through real processes")
 @pytest.mark.timeout(600)
+@pytest.mark.parametrize("commit", COMMITS[COMMITS.index("1ca9a94a") :])
 @pytest.mark.parametrize("name", ["played", "recording"])
-def test_a_recording_in_format_4_passes_with_its_outputs(name, tmp_path, monkeypatch):
+def test_a_recording_in_format_4_passes_with_its_outputs(commit, name, tmp_path, monkeypatch):
     for variable in ("RAPID_CAMERA_PATH", "RAPID_PIPELINE_PATH"):
         monkeypatch.setenv(variable, "")
-    folder = unpack("1ca9a94a") / name
+    folder = unpack(commit) / name
     night = read_recording(folder)
     assert len(night.outputs) == len((folder / "outputs.jsonl").read_text().splitlines()) > 0
 

@@ -21,6 +21,7 @@ from tests.support.fork_server import ForkedProcess
 
 INTERRUPTED_NIGHT = "20261122"
 SINCE_0_5_0 = COMMITS[COMMITS.index("354c2a43") :]
+SINCE_0_6_0 = COMMITS[COMMITS.index("1ca9a94a") :]
 
 
 @pytest.fixture(params=COMMITS[COMMITS.index("4b31ace8") :])
@@ -107,8 +108,9 @@ def test_a_spectrum_keeps_its_measurements(commit, tmp_path):
     assert list(find_lost(json.loads((folder / "answers.json").read_text()), summary.metrics, "")) == []
 
 
-def test_graded_spectra_keep_their_grades_and_causes(tmp_path):
-    folder = shutil.copytree(unpack("1ca9a94a") / "spectrum", tmp_path / "spectrum")
+@pytest.mark.parametrize("commit", SINCE_0_6_0)
+def test_graded_spectra_keep_their_grades_and_causes(commit, tmp_path):
+    folder = shutil.copytree(unpack(commit) / "spectrum", tmp_path / "spectrum")
     system = open_installation(folder, str(folder / "cameras/LATISS.yaml"))
     then = json.loads((folder / "report.json").read_text())["exposures"]
     now = json.loads(run_command(system, f"night report {DAY_OBS} --json"))["exposures"]
@@ -118,8 +120,9 @@ def test_graded_spectra_keep_their_grades_and_causes(tmp_path):
         assert [exposure[field] for exposure in now] == pytest.approx([exposure[field] for exposure in then])
 
 
-def test_masters_of_every_standing_keep_their_records_and_their_use(tmp_path):
-    folder = shutil.copytree(unpack("1ca9a94a") / "admissions", tmp_path / "admissions")
+@pytest.mark.parametrize("commit", SINCE_0_6_0)
+def test_masters_of_every_standing_keep_their_records_and_their_use(commit, tmp_path):
+    folder = shutil.copytree(unpack(commit) / "admissions", tmp_path / "admissions")
     then = json.loads((folder / "answers.json").read_text())
     standings = {calib["admission"]["standing"] for calib in then["calibs"].values()}
     assert standings == {"admitted", "spare", "unconfirmed", "provisional", "decided"}
