@@ -5,6 +5,7 @@ import shutil
 from collections.abc import Iterator
 from contextlib import closing
 
+import numpy as np
 import pytest
 
 from rapid.stores.results.store import ResultsStore, open_results
@@ -19,7 +20,7 @@ from tests.compatibility.write_kept_results import (
     describe_night,
     list_sky_summaries,
 )
-from tests.compatibility.write_nights import write_raw
+from tests.compatibility.write_nights import OFFSET_ADU, SHAPE, deliver_image, write_raw
 from tests.support.fork_server import ForkedProcess, run_rapid
 from tests.support.waiting import wait_until
 
@@ -75,3 +76,24 @@ def test_a_running_system_leaves_the_kept_results_alone(system, results):
 
     assert "dark" in summary.provenance.calibs
     assert_as_recorded(system, results)
+
+
+@pytest.mark.slow("starts all roles")
+def test_another_master_ends_with_summaries_that_say_what_is_kept(system, results):
+    """The other raws are gone too by now. The job queue no longer has their batches, so the head enqueues them again."""
+    earlier = list_sky_summaries(results)
+    first = len(TRANSPARENCIES) + N_DARKS + 1
+    system.environment["RAPID_BUILD_CALIBS"] = "true"
+
+    def are_all_kept() -> bool:
+        return all(summary.not_redone for summary in list_sky_summaries(results)[: len(earlier)])
+
+    with system.running(popen=ForkedProcess):
+        for index in range(first, first + 4):
+            image = np.random.default_rng(index).normal(OFFSET_ADU, 5, SHAPE)
+            deliver_image(system.folder, image, DAY_OBS, index, "BIAS")
+        write_raw(system.folder, DAY_OBS, first + 4)
+        wait_until(are_all_kept, "the exposures without a raw have new summaries")
+
+    grades = [summary.verdict.judgement for summary in list_sky_summaries(results)[: len(earlier)]]
+    assert grades == [summary.verdict.judgement for summary in earlier]

@@ -114,6 +114,10 @@ local function begin_batch(c, batch, options, expected, raws, excluded, deferred
   if #done > 0 then
     redis.call('HSET', P .. 'batch:' .. batch, 'first_ms', c.now)
   end
+  if options.version > 0 and options.gathered_n == 0 and #queue > 0 then
+    -- Stored results are made again. If no job succeeds, only the batch's completion asks for the summary that says so.
+    redis.call('HSET', P .. 'batch:' .. batch, 'gathered_open', 1)
+  end
   emit(c, 'exposure_posted', batch, nil, cjson.encode({expected = #expected, pool = options.pool}))
   local started, queued = queue_raws(c, batch, queue, options.pool, order_score, options.grace_ms, scores)
   return started, queued, unexpected

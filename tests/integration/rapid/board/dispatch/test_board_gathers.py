@@ -416,3 +416,15 @@ def test_finished_exposures_of_earlier_nights_expire_early(board: JobQueue) -> N
     board.advance_clock(11 * 60_000)
     board.tick()
     assert [board.state(key) is not None for key in (make_key(1), old, failed)] == [True, False, True]
+
+
+@pytest.mark.parametrize("retry", ["never", "ignore"])
+def test_an_expired_batch_that_is_enqueued_again_gets_a_summary_even_without_a_new_result(board, retry) -> None:
+    board.post(make_spec(1, [0], version=1, summary_finished=0))
+    board.advance_clock(3_600_000)
+    assert board.next_gather("g0", timeout_s=0) is None
+
+    board.fail(board.claim(worker()), {"code": "gone", "message": "its raw is gone", "retry": retry})
+
+    gather = board.next_gather("g0", timeout_s=0)
+    assert (gather.version, gather.detectors[0].reason) == (2, "its raw is gone")

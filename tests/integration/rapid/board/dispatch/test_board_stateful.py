@@ -363,7 +363,9 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
                 )
                 if seq_num >= self.model.newest[0]:
                     self.model.newest = (seq_num, NEWEST_EXPOSURE_TTL_S)
-                new = Batch(seq_num, 0, 0, version=batch.version, gathered=Progress(batch.gathered.finished))
+                is_made_again = bool(arrived - finished.keys()) and not batch.gathered.finished
+                gathered = Progress(batch.gathered.finished, is_complete=not is_made_again)
+                new = Batch(seq_num, 0, 0, version=batch.version, gathered=gathered)
                 new.slots = {d: Slot("finished" if d in finished else "waiting") for d in batch.slots}
                 new.first = 0 if finished else None
                 self.model.batches[seq_num] = new
