@@ -43,12 +43,22 @@ def _load_detector_names(camera: str | None) -> dict[int, str]:
         return {}
 
 
+def _read_measured_fraction(job_queue: Any, batch_state: Any) -> object:
+    """Return the fraction of a batch's rows that was measured, from its results so far or else from its summary."""
+    from payloads.focal_plane.statistics import focal_plane_metrics
+    from rapid.board.dispatch.verdicts import read_summary_event
+
+    if batch_state.metrics or not batch_state.version:
+        return focal_plane_metrics(batch_state.metrics).get("measured_fraction")
+    event = job_queue.execute(read_summary_event, batch_state.key)
+    return event.data.get("measured_fraction") if event else None
+
+
 def _read_newest_exposure(job_queue: Any, kept_detectors: frozenset[int] = frozenset()) -> dict[str, Any]:
     """Return the newest exposure's progress, excluded detectors and verdict; empty if there is no exposure.
 
     The ``kept_detectors`` have a stored result, whatever the job queue says of their last job.
     """
-    from payloads.measured import as_finite_float
     from rapid.board.dispatch.commands import MAX_RECENT
     from rapid.board.dispatch.verdicts import read_last_verdict
     from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
@@ -80,9 +90,6 @@ def _read_newest_exposure(job_queue: Any, kept_detectors: frozenset[int] = froze
     for detector, status in sorted(batch_state.detectors.items()):
         state = "finished" if detector in kept_detectors else status.state.value
         detectors_by_state.setdefault(state, []).append(detector)
-    measured_fractions = [
-        as_finite_float(metrics.get("measured_fraction")) or 1.0 for metrics in batch_state.metrics.values()
-    ]
     stamp = ArrivalStamp.from_info(batch_state.info)
     return {
         "exposure_id": batch_state.key.exposure_id,
@@ -92,9 +99,7 @@ def _read_newest_exposure(job_queue: Any, kept_detectors: frozenset[int] = froze
         "is_archival": stamp is not None and stamp.is_archival,
         "verdict": verdict_fields,
         "detectors": {name: len(detector_ids) for name, detector_ids in sorted(detectors_by_state.items())},
-        "rows_note": describe_measured_rows(
-            sum(measured_fractions) / len(measured_fractions) if measured_fractions else None, batch_state.control
-        ),
+        "rows_note": describe_measured_rows(_read_measured_fraction(job_queue, batch_state), batch_state.control),
         "excluded": {
             detector_id: batch_state.detectors[detector_id].reason
             for detector_id in detectors_by_state.get("excluded", ())

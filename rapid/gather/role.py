@@ -243,5 +243,6 @@ def make_event_data(summary: ExposureSummary) -> dict[str, object]:
     field_names = ("day_obs", "version", "n_finished", "n_expected", "is_complete", "image_type", "products")
     return {name: getattr(summary, name) for name in field_names} | {
         "reason": summary.reason.value,
+        "measured_fraction": summary.metrics.get("measured_fraction"),
         "verdict": None if summary.verdict is None else summary.verdict.to_stored(),
     }

@@ -209,7 +209,7 @@ class SummaryMaker:
 
 
 def _add_stored_metrics(gather_job: GatherJob, results: Iterable[DetectorResult]) -> GatherJob:
-    """Return a gather job with the metrics of all finished detectors, which the job queue keeps only for new batches."""
+    """Return a gather job with the metrics of all finished detectors, also those that the job queue has trimmed."""
     stored = {
         result.detector: without_afterburner(result).metrics
         for result in results

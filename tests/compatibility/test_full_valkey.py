@@ -20,7 +20,7 @@ from tests.support.users import add_users, url_for_role
 from tests.support.waiting import wait_until
 
 N_VISITS = 250
-"""Number of visits in a full server, several times as many as stay untrimmed."""
+"""Number of visits in a full server, several times as many as count as the newest."""
 DETECTORS = range(50)
 WORKER = WorkerSpec(worker_id="worker")
 
@@ -117,17 +117,19 @@ def test_an_old_gather_leaves_a_trimmed_batch_to_a_new_one(server):
     process_visits(url)
     with JobQueue(url, "LSSTCam") as job_queue:
         job_queue.load_lua_functions()
-        for seq_num in (1, N_VISITS):
-            corrected = BatchSpec(key=make_key(seq_num), camera="LSSTCam", image_type="science", expected=DETECTORS)
-            job_queue.post(corrected.model_copy(update={"renews_info": True}))
+        corrected = BatchSpec(key=make_key(N_VISITS), camera="LSSTCam", image_type="science", expected=DETECTORS)
+        job_queue.post(corrected.model_copy(update={"renews_info": True}))
+        post(job_queue, N_VISITS + 1)
+        while job := job_queue.claim(WORKER):
+            job_queue.complete(job, {"n_stars": 7})
 
         def claim_as_old_gather() -> list:
             return client.fcall("rapid_v1_claim_gather", 1, job_queue.prefix, "old", 60_000)
 
-        assert claim_as_old_gather()[4][0].decode() == make_key(N_VISITS).id
+        assert claim_as_old_gather()[4][0].decode() == make_key(N_VISITS + 1).id
         (wait_ms,) = claim_as_old_gather()
         assert wait_ms > 1
-        assert job_queue.next_gather("new", timeout_s=0).batch == make_key(1)
+        assert job_queue.next_gather("new", timeout_s=0).batch == make_key(N_VISITS)
 
 
 @pytest.mark.slow("starts all roles")

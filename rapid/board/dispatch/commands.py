@@ -385,7 +385,7 @@ class JobQueueCommands(WorkerCommands):
 
     @operation
     def raws(self, key: BatchKey) -> RedisOperation[dict[int, str]]:
-        """Return the URIs of a batch's raws by detector. Only the newest batches keep those of ended jobs."""
+        """Return the URIs of a batch's raws by detector. A trimmed batch lacks those of its ended jobs."""
         reply = yield Command(("HGETALL", f"{self.prefix}raws:{key.id}"))
         return {int(detector): uri.decode() for detector, uri in decode_pairs(reply).items()}
 

@@ -184,7 +184,7 @@ class GatherJob(FrozenModel):
     finished: frozenset[int]
     detectors: dict[int, DetectorStatus]
     results: dict[int, dict[str, Scalar]] = Field(
-        default_factory=dict, description="The metrics that the jobs reported, by detector. An older batch lacks them."
+        default_factory=dict, description="The metrics that the jobs reported, by detector. A trimmed batch lacks them."
     )
     info: dict[str, Any] = Field(default_factory=dict)
     control: dict[str, Any] = Field(default_factory=dict, description="The operators' settings when it was enqueued.")
@@ -324,9 +324,7 @@ class BatchState(FrozenModel):
     expected: frozenset[int]
     finished: frozenset[int]
     detectors: dict[int, DetectorStatus]
-    metrics: dict[int, dict[str, Scalar]] = Field(
-        default_factory=dict, description="Only the newest batches have them."
-    )
+    metrics: dict[int, dict[str, Scalar]] = Field(default_factory=dict, description="A trimmed batch lacks them.")
     info: dict[str, Any] = Field(default_factory=dict)
     control: dict[str, Any] = Field(default_factory=dict, description="The operators' settings when it was enqueued.")
     posted_ms: int

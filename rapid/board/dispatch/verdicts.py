@@ -5,8 +5,8 @@ import time
 from pydantic import ValidationError
 
 from payloads.verdict.verdict import ExposureVerdict
-from rapid.board.dispatch.models import Event, EventKind
-from rapid.board.dispatch.redis_operation import Command, RedisOperation, follow_stream, read_newest_id
+from rapid.board.dispatch.models import BatchKey, Event, EventKind
+from rapid.board.dispatch.redis_operation import Command, RedisOperation, decode_pairs, follow_stream, read_newest_id
 from rapid.board.dispatch.replies import decode_events
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.models import ExposureSummary
@@ -66,6 +66,21 @@ def wait_for_verdict(
                     if not verdict.is_provisional:
                         return verdict
                     exposure_id, provisional = verdict.exposure_id, verdict
+
+
+def read_summary_event(prefix: str, key: BatchKey) -> RedisOperation[Event | None]:
+    """Return the event that has announced a batch's newest summary; None if the stream has none."""
+    end = "+"
+    for _ in range(MAX_PAGES):
+        entries = yield Command(("XREVRANGE", f"{prefix}events", end, "-", "COUNT", PAGE_SIZE))
+        for event_id, fields in entries:
+            values = decode_pairs(fields)
+            if (values[b"kind"].decode(), values[b"batch"].decode()) == (EventKind.SUMMARY_READY, key.id):
+                return decode_events(event_id, fields)[0]
+        if len(entries) < PAGE_SIZE:
+            break
+        end = f"({entries[-1][0].decode()}"
+    return None
 
 
 def read_last_verdict(prefix: str, exposure_id: int, *, posted_ms: int) -> RedisOperation[ExposureVerdict | None]:

@@ -1,9 +1,10 @@
 -- Trimming: the job queue holds work, and the results store holds the history. See 00_base.lua for the terms.
 --
--- The entries for single detectors are nearly all of a batch's memory. Only the newest batches keep them once their jobs
--- have ended. The others keep the sets by which a late raw gets its summary and a duplicate is recognised.
+-- The entries of ended jobs are nearly all of a batch's memory. They go with its last summary, or, if that is delayed, once
+-- it is no longer among the newest batches. It keeps the sets by which a late raw gets its summary and a duplicate is
+-- recognised.
 
-local N_UNTRIMMED_BATCHES = 64 -- as many as a display reads at its start
+local N_NEWEST_BATCHES = 64 -- as many as a display reads at its start
 local FINISHED_TTL_MS = 24 * 3600000 -- one day, so that the memory is level from the second night on
 
 -- The order of the newest exposure that a pool has had, however long ago.
@@ -14,7 +15,7 @@ end
 -- Whether a batch is one of the last that were enqueued, or is of the newest exposure.
 local function is_among_newest(c, batch)
   local rank = redis.call('ZREVRANK', c.P .. 'recent', batch)
-  if rank and rank < N_UNTRIMMED_BATCHES then
+  if rank and rank < N_NEWEST_BATCHES then
     return true
   end
   local fields = read_batch(c, batch, 'pool', 'order')
@@ -58,23 +59,27 @@ end
 -- Free what a batch no longer needs. Call this when it leaves the newest ones, and whenever its work may have ended.
 local function trim_batch(c, batch)
   local pool = redis.call('HGET', c.P .. 'batch:' .. batch, 'pool')
-  if not pool or is_among_newest(c, batch) then
+  if not pool then
     return
   end
 
   local ended, is_open = list_ended_detectors(c, batch)
-  delete_detector_entries(c, batch, ended)
+  local is_finished = not is_open and has_current_summary(c, batch)
+  local is_old = not is_among_newest(c, batch)
+  if is_finished or is_old then
+    delete_detector_entries(c, batch, ended)
+  end
 
   -- A request's batch may be read until its answer, and a build is repeated in its batch if its calibs come late.
   local may_expire_early = string.find(batch, '^prompt%.') and pool ~= BUILD_POOL
-  if may_expire_early and not is_open and has_current_summary(c, batch) then
+  if is_finished and is_old and may_expire_early then
     redis.call('ZADD', c.P .. 'timers', 'LT', c.now + FINISHED_TTL_MS, 'B' .. batch)
   end
 end
 
 -- Trim the batch that a new one has displaced from the newest ones.
 local function trim_displaced_batch(c)
-  local displaced = redis.call('ZREVRANGE', c.P .. 'recent', N_UNTRIMMED_BATCHES, N_UNTRIMMED_BATCHES)[1]
+  local displaced = redis.call('ZREVRANGE', c.P .. 'recent', N_NEWEST_BATCHES, N_NEWEST_BATCHES)[1]
   if displaced then
     trim_batch(c, displaced)
   end

@@ -1,4 +1,4 @@
-"""Only the newest batches keep the entries of their ended jobs, and the others still do all their work."""
+"""Finished and old batches lose the entries of their ended jobs, and still do all their work."""
 
 import pytest
 import redis
@@ -69,11 +69,23 @@ def process(board: JobQueue, seq_num: int = 1, **fields: object) -> BatchKey:
     return spec.key
 
 
-def test_a_batch_is_trimmed_when_a_new_display_no_longer_reads_it(board, list_detector_keys):
-    key = process(board)
+def test_a_finished_batch_is_trimmed_with_its_summary(board, list_detector_keys):
+    board.post(make_spec(1))
+    run_jobs(board)
+    whole = board.state(make_key(1))
+
+    (gather,) = run_gathers(board)
+
+    assert gather.results == dict.fromkeys(range(3), METRICS)
+    assert list_detector_keys(make_key(1)) == []
+    assert board.state(make_key(1)) == whole.model_copy(update={"metrics": {}, "version": 1, "changed": False})
+
+
+def test_a_batch_that_lacks_a_raw_is_trimmed_when_a_new_display_no_longer_reads_it(board, list_detector_keys):
+    key = process(board, arrived=[0, 1])
     post_newer_batches(board, N_RECENT_BATCHES - 1)
     whole = board.state(key)
-    assert whole.metrics == dict.fromkeys(range(3), METRICS)
+    assert whole.metrics == dict.fromkeys(range(2), METRICS)
 
     post_newer_batches(board, 1, first=2000)
 
@@ -81,11 +93,11 @@ def test_a_batch_is_trimmed_when_a_new_display_no_longer_reads_it(board, list_de
     assert board.state(key) == whole.model_copy(update={"metrics": {}})
 
 
-def test_the_newest_exposure_stays_whole_while_older_ones_are_enqueued(board):
+def test_the_newest_exposure_stays_for_the_status_while_older_ones_are_enqueued(board):
     key = process(board, 5000)
     post_newer_batches(board)
     pass_time(board, 48 * HOUR_MS)
-    assert board.state(key).metrics == dict.fromkeys(range(3), METRICS)
+    assert board.newest() == [key]
 
 
 def test_the_backlog_leaves_no_metrics_behind_even_without_a_gather(board, list_detector_keys):

@@ -14,6 +14,7 @@ from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identity import choose_camera
 from rapid.errors import NotFoundError
+from rapid.gather.role import make_event_data
 from rapid.stores.alerts.models import AlertCondition
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import QuarantineRecord
@@ -159,3 +160,19 @@ def test_a_readable_file_in_quarantine_does_not_get_the_verdict_on_its_twin(valk
     shown = CliRunner().invoke(app, ["status", str(path.parent), *options]).output
     assert shown.startswith(f"refused {path.name}: began in the same second\n")
     assert shown.endswith("/notes.txt).\n1 raw: 1 refused\n")
+
+
+def test_the_measured_rows_are_shown_before_and_after_the_summary(valkey):
+    flush(valkey)
+    key = BatchKey(exposure_id=2026112000005, pipeline="quicklook")
+    summary = make_summary(metrics={"measured_fraction": 0.25})
+    with JobQueue(valkey.url, "TestCam205") as board:
+        board.post(
+            BatchSpec(key=key, raws={7: "/raws/7.fits"}, expected={7}, camera="TestCam205", image_type="science")
+        )
+        board.complete(board.claim(WorkerSpec(worker_id="worker")), {"measured_fraction": 0.25})
+        before = status(valkey.url, "TestCam205").output
+        board.complete_gather(board.next_gather("gather", timeout_s=0), make_event_data(summary))
+        after = status(valkey.url, "TestCam205").output
+    assert "25 % of the rows measured" in before
+    assert "25 % of the rows measured" in after
