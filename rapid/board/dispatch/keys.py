@@ -62,7 +62,7 @@ KEYS = (
     KeySpec("raws:BATCH", "hash", "head", "all", TRIMMED_EXPIRY, "URI of the raw, by detector"),
     KeySpec("metrics:BATCH", "hash", "worker", "gather", TRIMMED_EXPIRY, "short metrics as JSON, by detector"),
     KeySpec("attempts:BATCH", "hash", "worker", "worker", TRIMMED_EXPIRY, "number of attempts, by detector"),
-    KeySpec("leases:BATCH", "hash", "worker", "all", TRIMMED_EXPIRY, "last lease: `token|worker|class|since|state`"),
+    KeySpec("leases:BATCH", "hash", "worker", "all", "entries: when old", "last lease: `token|worker|class|since|state`"),
     KeySpec("queue:POOL", "zset", "head", "worker", "entries: with the batch", "jobs for any worker of the pool"),
     KeySpec("held:POOL", "zset", "head", "timers", "entries: grace time", "jobs reserved for the worker that has their calibs loaded"),
     KeySpec("own:POOL:WORKER", "zset", "head", "worker", "with the worker", "jobs of detectors whose calibs the worker has"),

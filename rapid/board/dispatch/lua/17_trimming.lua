@@ -40,14 +40,17 @@ local function list_ended_detectors(c, batch)
   return ended, is_open
 end
 
-local function delete_detector_entries(c, batch, detectors)
+local function delete_job_entries(c, batch, detectors)
+  redis.call('DEL', c.P .. 'metrics:' .. batch)
+  call_many('HDEL', c.P .. 'raws:' .. batch, detectors)
+  call_many('HDEL', c.P .. 'attempts:' .. batch, detectors)
+end
+
+-- Without its lease, a completion that is repeated after a lost reply is refused. Its first call still counts.
+local function delete_leases(c, batch, detectors)
   local _, last_ms = summarise_leases(c, batch)
   redis.call('HSET', c.P .. 'batch:' .. batch, 'last_ms', string.format('%.0f', last_ms))
-
-  redis.call('DEL', c.P .. 'metrics:' .. batch)
-  for _, name in ipairs({'raws:', 'leases:', 'attempts:'}) do
-    call_many('HDEL', c.P .. name .. batch, detectors)
-  end
+  call_many('HDEL', c.P .. 'leases:' .. batch, detectors)
 end
 
 local function has_current_summary(c, batch)
@@ -67,7 +70,10 @@ local function trim_batch(c, batch)
   local is_finished = not is_open and has_current_summary(c, batch)
   local is_old = not is_among_newest(c, batch)
   if is_finished or is_old then
-    delete_detector_entries(c, batch, ended)
+    delete_job_entries(c, batch, ended)
+  end
+  if is_old then
+    delete_leases(c, batch, ended)
   end
 
   -- A request's batch may be read until its answer, and a build is repeated in its batch if its calibs come late.

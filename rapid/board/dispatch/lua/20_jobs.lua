@@ -213,11 +213,6 @@ local function finish(c, batch, results, id, class, stays_busy)
   return worker
 end
 
--- Whether a detector has its result, but no lease any more by which a repeated completion could be recognised.
-local function is_trimmed_result(c, batch, detector, token)
-  return not token and redis.call('SISMEMBER', c.P .. 'finished:' .. batch, detector) == 1
-end
-
 -- complete: ARGV maximum number of next jobs, then job, token, metrics (JSON) of each finished job. Returns the message
 -- with the worker's next jobs or '', and the jobs that were refused because their leases were lost.
 register_freeing('rapid_v1_complete', function(keys, args)
@@ -249,7 +244,7 @@ register_freeing('rapid_v1_complete', function(keys, args)
         table.insert(group.metrics, args[i + 2])
       elseif token == args[i + 1] and state == 'done' then
         last_id = id -- a repeated call: the first reply was lost
-      elseif not is_trimmed_result(c, batch, detectors[batch][n], token) then
+      else
         count(c, 'refused')
         answer[#answer + 1] = args[i]
       end

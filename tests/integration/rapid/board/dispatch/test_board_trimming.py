@@ -77,7 +77,7 @@ def test_a_finished_batch_is_trimmed_with_its_summary(board, list_detector_keys)
     (gather,) = run_gathers(board)
 
     assert gather.results == dict.fromkeys(range(3), METRICS)
-    assert list_detector_keys(make_key(1)) == []
+    assert list_detector_keys(make_key(1)) == ["leases"]
     assert board.state(make_key(1)) == whole.model_copy(update={"metrics": {}, "version": 1, "changed": False})
 
 
@@ -183,13 +183,17 @@ def test_a_detector_of_a_trimmed_batch_is_processed_again(board, is_retaken):
     assert [(gather.version, gather.finished) for gather in run_gathers(board)] == [(2, {0, 1, 2})]
 
 
-def test_a_completion_whose_reply_was_lost_still_counts_once_after_the_trimming(board):
+def test_a_completion_whose_reply_was_lost_is_recognised_after_the_summary_and_never_counts_twice(board):
     board.post(make_spec(1, [0]))
     job = board.claim(worker())
     board.complete(job, METRICS)
+    run_gathers(board)
+    assert not board.complete_many([(job, METRICS)]).refused
+
     post_newer_batches(board)
 
-    assert not board.complete_many([(job, METRICS)]).refused
+    assert board.complete_many([(job, METRICS)]).refused
+    assert board.state(make_key(1)).finished == {0}
     assert board.status().counters["finished"] == 1
 
 
