@@ -5,16 +5,16 @@ deleted for that, because the results store has them too. The server's errors ar
 """
 
 import contextlib
+import logging
 import re
 from typing import NamedTuple
 
-import structlog
 from redis.exceptions import NoPermissionError, OutOfMemoryError
 
 from rapid.board.dispatch.library import call_function, make_load_command
 from rapid.board.dispatch.redis_operation import Command, RedisOperation
 
-log = structlog.get_logger()
+log = logging.getLogger(__name__)  # The client for scripts imports this module, and has no structlog.
 
 KEYS_PER_SCAN = 5000
 
@@ -37,7 +37,7 @@ def replace_library() -> RedisOperation[None]:
     batches = yield from _list_batches_with_metrics()
 
     if not is_loaded:
-        log.warning("Redis is full: deleting metrics that the results store has too", n_batches=len(batches))
+        log.warning("Redis is full: deleting metrics that the results store has too")
         yield from _make_room_and_load(batches)
 
     for batch in batches:
