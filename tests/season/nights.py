@@ -46,7 +46,7 @@ end
 """A script that ages the keys which the server expires by its own clock, such as the answers to requests."""
 
 
-class Trouble(StrEnum):
+class Fault(StrEnum):
     """What goes wrong for a whole night."""
 
     NONE = "none"
@@ -91,15 +91,15 @@ class Summit:
         self._day = FIRST_DAY
         self._seq_num = 0
         self._unaged_ms = 0
-        self._trouble = Trouble.NONE
+        self._fault = Fault.NONE
 
     def close(self) -> None:
         self._stack.close()
 
-    def play_night(self, trouble: Trouble = Trouble.NONE) -> Iterator[None]:
+    def play_night(self, fault: Fault = Fault.NONE) -> Iterator[None]:
         """Play an afternoon's calibrations and a night, and yield after each exposure."""
-        self._trouble = trouble
-        mode = WorkerMode.WAITING if trouble is Trouble.UNSERVED_BACKLOG else WorkerMode.CONSUMING
+        self._fault = fault
+        mode = WorkerMode.WAITING if fault is Fault.UNSERVED_BACKLOG else WorkerMode.CONSUMING
         self.queues["LSSTCam"].set_mode(mode)
         if self._seq_num:
             self.pass_time(IDLE_MS)
@@ -179,9 +179,9 @@ class Summit:
         raws = {number: f"{folder}/{obs_id}_{self._cameras[camera].by_id[number].name}.fits" for number in detectors}
 
         deferred = {}
-        if len(detectors) > N_PATTERN_CCDS and self._trouble is Trouble.UNSERVED_BACKLOG:
+        if len(detectors) > N_PATTERN_CCDS and self._fault is Fault.UNSERVED_BACKLOG:
             deferred = dict.fromkeys(detectors[N_PATTERN_CCDS:], "not in the pattern per_raft")
-        if len(detectors) > N_PATTERN_CCDS and self._trouble is Trouble.MISSING_RAW:
+        if len(detectors) > N_PATTERN_CCDS and self._fault is Fault.MISSING_RAW:
             del raws[detectors[0]]
 
         spec = BatchSpec(
@@ -196,9 +196,9 @@ class Summit:
 
     def _work(self) -> None:
         for queue in self.queues.values():
-            if self._trouble is not Trouble.NO_WORKERS:
+            if self._fault is not Fault.NO_WORKERS:
                 self._run_jobs(queue)
-            if self._trouble is not Trouble.NO_GATHER:
+            if self._fault is not Fault.NO_GATHER:
                 while gather := queue.next_gather("rapid-gather-7c9f6d5b84-x2k9q", timeout_s=0):
                     queue.complete_gather(gather, self._get_recorded(gather.batch.pipeline).summary_event)
 

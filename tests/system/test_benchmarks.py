@@ -65,7 +65,7 @@ TINY_RUNS = {
     "roles": TinyRun("--workers 1 --exposures 1 --cadence 1 --detectors 2"),
     "rows": TinyRun("--n 0 --changed 1 --max-ccds 1"),
     "scroll": TinyRun("--exposures 30 --frames 5 --camera LSSTComCam"),
-    "season": TinyRun("--nights 2 --visits 2 --trouble no-workers"),
+    "season": TinyRun("--nights 2 --visits 2 --fault no-workers"),
     "stack_depth": TinyRun("--frames 1", needs="sep"),
     "recurring_fields": TinyRun("--nights 2 --fields 2 --exposures 2"),
     "settling": TinyRun("--visits 5 --nights 2 --season-visits 3"),

@@ -8,7 +8,7 @@ import pytest
 
 from rapid.board.dispatch.settings import BATCH_TTL_MS
 from rapid.board.requests.commands import REDIS_RETENTION_MS
-from tests.season.nights import CALIBRATIONS_PER_VISIT, HOUR_MS, VISITS_PER_NIGHT, Summit, Trouble, read_summit_limit
+from tests.season.nights import CALIBRATIONS_PER_VISIT, HOUR_MS, VISITS_PER_NIGHT, Fault, Summit, read_summit_limit
 from tests.support.valkey import flush
 
 DAY_MS = 24 * HOUR_MS
@@ -27,9 +27,9 @@ def summit(valkey) -> Iterator[Summit]:
         yield summit
 
 
-def play(summit: Summit, trouble: Trouble = Trouble.NONE) -> list[Counter[str]]:
+def play(summit: Summit, fault: Fault = Fault.NONE) -> list[Counter[str]]:
     """Play a night, and return the memory of the keys by their use after each exposure."""
-    return [summit.measure_bytes_by_use() for _ in summit.play_night(trouble)]
+    return [summit.measure_bytes_by_use() for _ in summit.play_night(fault)]
 
 
 def extrapolate_growth(sizes: list[Counter[str]], use: str) -> float:
@@ -55,9 +55,9 @@ def test_a_week_needs_less_than_half_of_the_limit(summit):
     assert batches + requests + MAX_EVENTS_BYTES < read_summit_limit() / 2
 
 
-@pytest.mark.parametrize("trouble", [trouble for trouble in Trouble if trouble is not Trouble.NONE])
-def test_a_whole_night_of_trouble_fits_into_the_other_half(summit, trouble):
-    sizes = play(summit, trouble)
+@pytest.mark.parametrize("fault", [fault for fault in Fault if fault is not Fault.NONE])
+def test_a_whole_night_with_a_fault_fits_into_the_other_half(summit, fault):
+    sizes = play(summit, fault)
 
     growth = extrapolate_growth(sizes, "batches") + extrapolate_growth(sizes, "metrics")
     assert 0 < (1 + CALIBRATIONS_PER_VISIT) * growth + sizes[-1]["metrics"] < read_summit_limit() / 2
