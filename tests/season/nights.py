@@ -1,6 +1,7 @@
 """Send the summit's days and nights through the job queues of its two cameras, and skip the idle time.
 
-The single-frame pipeline has the messages of the quick look, which reports more metrics than it does.
+The single-frame pipeline has the messages of the quick look, because recording its own needs the Science Pipelines.
+The number of calibrations and the hours of the day are assumed.
 """
 
 from collections import Counter
