@@ -210,6 +210,15 @@
   message: "The disk of {subject} has only {value} % free."
   action: Delete old nights, or results will be lost.
 
+- name: low_space
+  description: >-
+    It fires a week before a disk is full or a store reaches the limit in its setting, and when Redis uses three quarters
+    of its memory.
+  system: nights_until_full
+  when: {max: 7}
+  until: {min: 10}
+  message: "{detail}"
+
 - name: trend_alarms
   description: It fires while a calibration trend has an open alarm.
   system: n_trend_alarms

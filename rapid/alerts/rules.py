@@ -62,6 +62,7 @@ class SystemValue(StrEnum):
     N_UNANNOUNCED_EXPOSURES = "n_unannounced_exposures"
     N_NEW_DEAD_AMPS = "n_new_dead_amps"
     DISK_FREE_PERCENT = "disk_free_percent"
+    NIGHTS_UNTIL_FULL = "nights_until_full"
     N_TREND_ALARMS = "n_trend_alarms"
     EVICTION_POLICY = "eviction_policy"
     N_RECENT_DATA_LOSSES = "n_recent_data_losses"

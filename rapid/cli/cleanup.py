@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 
 from rapid.base.text.plurals import pluralize
-from rapid.cli.disk_space import describe_disk, read_disk_forecasts
+from rapid.cli.disk_space import read_disk_forecasts
 from rapid.cli.file_lists import FileList
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json, print_note, print_result
@@ -27,6 +27,9 @@ def _make_days_option(files: str, setting: str) -> Any:
 @add_options(
     keep_pictures_days=_make_days_option("pictures", "RAPID_KEEP_PICTURES_DAYS"),
     keep_star_lists_days=_make_days_option("star lists", "RAPID_KEEP_STAR_LISTS_DAYS"),
+    keep_details_days=_make_days_option(
+        "the details of sky results, and of provenance files", "RAPID_KEEP_DETAILS_DAYS"
+    ),
     keep_superseded_calibs_days=_make_days_option("superseded calibs", "RAPID_KEEP_SUPERSEDED_CALIBS_DAYS"),
     keep_butler_outputs_days=_make_days_option("our expiring Butler datasets", "RAPID_KEEP_BUTLER_OUTPUTS_DAYS"),
     camera=CameraName,
@@ -67,8 +70,8 @@ def cleanup(
 ) -> None:
     """Show the files that have expired, and delete them with --delete. Example: rapid cleanup --keep-pictures-days 30
 
-    Only files that this installation can show to have written are deleted. Raws, measurements, verdicts, logs, and calibs
-    that are valid or that a result used are never deleted.
+    Only files that this installation can show to have written are deleted. Raws, the metrics of CCDs, verdicts, logs,
+    and calibs that are valid or that a result used are never deleted.
     """
     from rapid.system.retention import make_cleanup
 
@@ -100,6 +103,7 @@ def _clean(
 ) -> list[str]:
     """Survey all files, delete the expired ones if asked to, and print the totals or a list. Returns the errors."""
     from rapid.cli.cleanup_report import CleanupReport
+    from rapid.stores.retention.models import FileCategory
     from rapid.system.retention import survey_butler_outputs
 
     report = CleanupReport(cleaner.policy, is_deleted=delete)
@@ -114,7 +118,7 @@ def _clean(
                 batch = deletion.deleted
                 errors += deletion.errors
             report.expired[batch.category].add(batch.files, batch.day_obs, n_recent=batch.n_recent)
-            if list_files:
+            if list_files and batch.category is not FileCategory.DETAILS:
                 paths = sorted(batch.store.locate(file.key) for file in batch.files)
                 locations += [path if null or not path.startswith("/") else Path(path).as_uri() for path in paths]
         for reason, files in survey.kept.items():
@@ -133,7 +137,7 @@ def _clean(
     else:
         print("\n".join(report.format_lines()))
         for disk in disks:
-            print(describe_disk(disk, action="Shorten the retention periods, or move raws away."))
+            print(disk.describe())
     return errors
 
 

@@ -4,9 +4,9 @@ from collections.abc import Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any
 
+from rapid.base.text.byte_sizes import format_size
 from rapid.base.text.plurals import pluralize
 from rapid.base.text.tables import format_table
-from rapid.cli.disk_space import format_size
 from rapid.stores.products.naming import StoredFile
 from rapid.stores.retention.history import DeletionRecord
 from rapid.stores.retention.models import FileCategory, KeepReason, RetentionPolicy

@@ -3,14 +3,14 @@
 import time
 from dataclasses import asdict
 from functools import lru_cache
-from typing import TYPE_CHECKING, Annotated, Any
+from typing import Annotated, Any
 
 import typer
 
 from rapid.base.text.plain_text import get_raw_stdout, one_line
 from rapid.base.text.plurals import pluralize
 from rapid.base.text.tables import format_table
-from rapid.cli.disk_space import describe_disk, is_nearly_full, read_disk_forecasts
+from rapid.cli.disk_space import read_disk_forecasts
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption
 from rapid.cli.output import print_json, print_list
 from rapid.cli.status_alerts import describe_firing_alerts
@@ -18,9 +18,7 @@ from rapid.cli.status_labels import describe_verdict, label_detector_state, labe
 from rapid.cli.status_last_hour import RecentResults, read_recent_results
 from rapid.cli.status_settling import read_due_nights
 from rapid.cli.stores import Stores, open_job_queue
-
-if TYPE_CHECKING:
-    from rapid.stores.retention.forecast import DiskForecast
+from rapid.stores.retention.space import DiskForecast
 
 DISK_REFRESH_S = 300.0
 """Interval at which --watch measures the disks again."""
@@ -257,7 +255,7 @@ def status(
             return describe_firing_alerts(settings.results, job_queue.instrument)
 
         @lru_cache(maxsize=1)
-        def read_disks(_interval_number: float) -> "list[DiskForecast]":
+        def read_disks(_interval_number: float) -> list[DiskForecast]:
             return read_disk_forecasts(settings)
 
         @lru_cache(maxsize=1)
@@ -280,11 +278,12 @@ def status(
 
         def render() -> str:
             disks = read_disks(time.monotonic() // DISK_REFRESH_S)
+            alerts = read_alerts(time.monotonic() // REFRESH_S)  # events can arrive many times per second
+            without_alert = [disk for disk in disks if not any(f"{disk.folder} will" in line for line in alerts or ())]
             problems = [
                 *_find_causes_of_delay(job_queue),
-                *(describe_disk(disk) for disk in disks if is_nearly_full(disk)),
+                *(disk.describe() for disk in without_alert if disk.is_nearly_full),
             ]
-            alerts = read_alerts(time.monotonic() // REFRESH_S)  # events can arrive many times per second
             newest_exposure, recent = read_newest()
             if alerts and (verdict := newest_exposure.get("verdict")):
                 alerts = [line.replace(one_line(verdict["text"]), "see its verdict above.") for line in alerts]
@@ -295,7 +294,7 @@ def status(
                 _format_problems_and_alerts(problems, alerts),
             ]
             sections += [[f"The grades of {pluralize(len(due), 'night')} are being renewed."]] if due else []
-            sections += [[describe_disk(disk) for disk in disks if not is_nearly_full(disk)]]
+            sections += [[disk.describe() for disk in without_alert if not disk.is_nearly_full]]
             sections += [_format_queues_and_workers(job_queue.status())] if verbose else []
             return "\n\n".join("\n".join(section) for section in sections if section)
 

@@ -118,7 +118,14 @@ def measure_features(
     camera: Camera,
     requirements: Requirements,
 ) -> Features:
-    """Return the features of an exposure, from its detectors' results and the earlier exposures. Nothing is stored."""
+    """Return the features of an exposure, from its detectors' results and the earlier exposures. Nothing is stored.
+
+    If details of the results have expired, the stored features stand.
+    """
+    found = list(found)
+    if any(result.has_expired_details for result in found) and (stored := store.get(summary)):
+        return stored
+
     table, setup = ExposureTable(store.references_tonight(summary)), read_setup(summary, camera)
     tonight = table.select(table.is_valid)
     extract = choose_judge(summary, camera).extract or extract_features
@@ -314,10 +321,14 @@ def _find_references(
         if (other := earlier_features.setup).configuration == setup.configuration
         and (setup.has_same_pointing(other) or (setup.target and setup.target == other.target))
     ]
+    deepest = store.deepest_of_field(summary, setup)
+    of_other_nights = {record.exposure_id for record in deepest}.difference(store.list_exposures(summary))
+    without_stars = results.list_without_areas(summary, of_other_nights)
     candidates = [
         (earlier_features, earlier_features.photometry.system)
-        for earlier_features in (*store.deepest_of_field(summary, setup), *same_target)
-        if earlier_features.photometry is not None
+        for earlier_features in (*deepest, *same_target)
+        if earlier_features.exposure_id not in without_stars
+        and earlier_features.photometry is not None
         and earlier_features.photometry.system != CATALOGUE_SYSTEM
         and earlier_features.sources is not None
         and not (earlier_features.has_wrong_filter or earlier_features.electronics.has_swapped_parts)

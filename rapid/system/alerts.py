@@ -3,6 +3,7 @@
 import os
 import socket
 from collections.abc import Callable
+from datetime import datetime
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -10,10 +11,12 @@ from typing import TYPE_CHECKING, Any
 from rapid.alerts.rules import tolerance_rules
 from rapid.alerts.site_file import AlertFile, add_notified, load_alerts
 from rapid.config import read_table
+from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.stores.alerts.store import AlertStore
+from rapid.stores.retention.space import DiskForecast
 from rapid.system import supervisor_pipe
 from rapid.system.settings import RoleSettings
 
@@ -41,9 +44,14 @@ def read_alerts(settings: RoleSettings) -> AlertFile:
     return add_notified(alert_file, settings.notify.get_secret_value().split()) if settings.notify else alert_file
 
 
-def make_alert_settings(settings: RoleSettings) -> "AlertSettings":
+def make_alert_settings(settings: RoleSettings, camera: Camera, results: "ResultsStore") -> "AlertSettings":
     """Return the settings with which a head evaluates alert rules."""
     from rapid.head.alerts.settings import AlertSettings
+
+    def forecast_space(now: datetime) -> list[DiskForecast]:
+        from rapid.system.retention import make_forecast  # imported late, so that a head starts faster
+
+        return make_forecast(settings, camera, results, now)
 
     locations = (str(settings.data), settings.products, settings.results, *settings.raw_locations)
     paths = (location.removeprefix("file://").removeprefix("sqlite:///") for location in locations if location)
@@ -52,6 +60,7 @@ def make_alert_settings(settings: RoleSettings) -> "AlertSettings":
         rules=alert_config.alerts,
         max_exposure_age_s=alert_config.max_exposure_age_s,
         folders=[Path(path) for path in paths if "://" not in path],
+        forecast_space=forecast_space,
         telemetry=settings.telemetry,
         kafka=parse_kafka(settings.kafka),
         worker_start_timeout_s=COMPILE_TIMEOUT_S if supervisor_pipe.PIPE_VARIABLE in os.environ else 0.0,

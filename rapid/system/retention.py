@@ -14,8 +14,9 @@ from rapid.errors import StoreError
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.retention.cleanup import Cleanup
-from rapid.stores.retention.forecast import DiskForecast, forecast_disks
+from rapid.stores.retention.forecast import forecast_disks
 from rapid.stores.retention.models import MIN_AGE, FileCategory, RetentionPolicy, Survey
+from rapid.stores.retention.space import DiskForecast
 from rapid.system.settings import RoleSettings
 
 SHADOW_OUTPUTS_DAYS = 1
@@ -27,6 +28,8 @@ def read_policy(settings: RoleSettings) -> RetentionPolicy:
     days = {
         FileCategory.PICTURES: settings.keep_pictures_days,
         FileCategory.STAR_LISTS: settings.keep_star_lists_days,
+        FileCategory.DETAILS: settings.keep_details_days,
+        FileCategory.PROVENANCE: settings.keep_details_days,
         FileCategory.SUPERSEDED_CALIBS: settings.keep_superseded_calibs_days,
         FileCategory.BUTLER_OUTPUTS: settings.keep_butler_outputs_days,
         FileCategory.SHADOW_OUTPUTS: settings.keep_shadow_outputs_days,
@@ -45,9 +48,17 @@ def make_cleanup(
 
 
 def make_forecast(settings: RoleSettings, camera: Camera, results: ResultsStore, now: datetime) -> list[DiskForecast]:
-    """Return how long the local disks will last under the settings' retention periods, the fullest first."""
-    products = open_products(settings.products)
-    return forecast_disks(camera, results, products, settings.calibs, read_policy(settings), now=now)
+    """Return how long the stores will last under the settings' retention periods and limits, the fullest first."""
+    return forecast_disks(
+        camera,
+        results,
+        open_products(settings.products),
+        settings.calibs,
+        read_policy(settings),
+        now=now,
+        results_limit_gb=settings.results_limit_gb,
+        products_limit_gb=settings.products_limit_gb,
+    )
 
 
 def list_own_runs(settings: RoleSettings, camera: str) -> dict[str, list[str]]:

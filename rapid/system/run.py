@@ -197,7 +197,7 @@ async def run_head(
                     telemetry=settings.telemetry,
                     limit_s=settings.analysis_timeout_s,
                 ),
-                alerts=make_alert_settings(settings),
+                alerts=make_alert_settings(settings, camera, results),
             ),
         )
         readers: list[MessageConsumer] = [*filter(None, (raws_relay, make_visit_relay(settings, announcements)))]

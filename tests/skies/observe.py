@@ -24,7 +24,15 @@ CUTOUT_KEYS = ("DATE-OBS", "EXPTIME", "OBJECT", "IMAGETYP", "INSTRUME", "AIRMASS
 POLL_S = 0.2
 LAST_ALERT_S = 5.0
 """Time that the alert on a night's last frame may take."""
-SYSTEM_RULES = {"no_image", "no_worker", "no_gather", "full_disk", "board_evicts_keys", "rules_without_data"}
+SYSTEM_RULES = {
+    "no_image",
+    "no_worker",
+    "no_gather",
+    "full_disk",
+    "low_space",
+    "board_evicts_keys",
+    "rules_without_data",
+}
 """The alerts that are not about frames."""
 
 

@@ -1,13 +1,15 @@
 """The configuration of the head's alerting."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 from rapid.alerts.rules import AlertRule
 from rapid.alerts.site_file import load_alerts
 from rapid.outside.kafka.models import KafkaConfig
+from rapid.stores.retention.space import DiskForecast
 
 
 @dataclass(frozen=True)
@@ -18,6 +20,8 @@ class AlertSettings:
     ----------
     folders
         Folders whose free disk space is monitored.
+    forecast_space
+        Returns how long the stores will last from a given time on.
     measure_interval_s
         Time between two measurements of the system [s].
     startup_grace_s
@@ -32,6 +36,7 @@ class AlertSettings:
 
     rules: Sequence[AlertRule] = field(default_factory=lambda: load_alerts(None).alerts)
     folders: Sequence[Path] = ()
+    forecast_space: Callable[[datetime], Sequence[DiskForecast]] = lambda _now: ()
     telemetry: Mapping[str, Any] = field(default_factory=dict, repr=False)
     kafka: KafkaConfig | None = field(default=None, repr=False)
     measure_interval_s: float = 5.0

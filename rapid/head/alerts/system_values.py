@@ -7,6 +7,7 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from pathlib import Path
 
+from rapid.board.dispatch.memory import RedisMemory
 from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.times import as_utc
@@ -14,6 +15,7 @@ from rapid.head.exposures import ArrivingExposure
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.stores.alerts.models import Reading
 from rapid.stores.results.store import ResultsStore
+from rapid.stores.retention.space import DiskForecast
 
 MAX_ALARM_AGE = timedelta(days=7)
 """Maximum age of a trend alarm (a slow change over several nights) that raises an alert. Older ones are only shown."""
@@ -50,6 +52,18 @@ def read_free_disk_space(folders: Iterable[Path], now: datetime) -> dict[str, Re
         if size := usage.used + usage.free:  # excludes reserved blocks, as `df` does
             disks.setdefault(device, (str(folder), Reading(at=now, value=round(100 * usage.free / size, 1))))
     return dict(disks.values())
+
+
+def measure_space(forecasts: Iterable[DiskForecast], memory: RedisMemory | None, now: datetime) -> dict[str, Reading]:
+    """Return the number of nights for which each store has room. A nearly full Redis has room for none."""
+    readings = {
+        forecast.folder: Reading(at=now, value=forecast.nights_left, detail=forecast.describe())
+        for forecast in forecasts
+        if forecast.nights_left is not None
+    }
+    if memory is not None and memory.is_nearly_full:
+        readings["Redis"] = Reading(at=now, value=0, detail=memory.describe())
+    return readings
 
 
 def read_trend_alarms(results: ResultsStore, camera: str, now: datetime) -> dict[str, Reading]:

@@ -2,8 +2,9 @@
 
 import asyncio
 import contextlib
+import itertools
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -17,6 +18,7 @@ from rapid.base.runtime.tasks import run_until_first_ends
 from rapid.base.text.plain_text import one_line
 from rapid.board.dispatch.data_loss import read_data_loss
 from rapid.board.dispatch.event_feed import EventSubscription
+from rapid.board.dispatch.memory import read_memory
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.dispatch.waiting import count_overdue_summaries
 from rapid.board.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
@@ -26,7 +28,7 @@ from rapid.board.requests.models import PROMPT, SERIES_CONFIG_KEY, RequestSpec
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.telemetry import SeriesName
-from rapid.errors import ChangedAmplifiersError, RefusedError, StoreError
+from rapid.errors import ChangedAmplifiersError, RapidError, RefusedError, StoreError
 from rapid.head.alerts.arrivals import (
     ArrivalTracker,
     MissingExposureFinder,
@@ -43,6 +45,7 @@ from rapid.head.alerts.system_values import (
     measure_absent_kinds,
     measure_data_loss,
     measure_lost_notifications,
+    measure_space,
     read_eviction_policy,
     read_free_disk_space,
     read_trend_alarms,
@@ -53,11 +56,15 @@ from rapid.stores.alerts.night_state import NIGHT_STATE, NightStateStore
 from rapid.stores.alerts.store import RESEND_WINDOW, AlertStore
 from rapid.stores.results.due import DueStore
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.retention.space import DiskForecast
 
 log = structlog.get_logger()
 
 RETRY_DELAY_S = 10.0
 """Delay before the alerting restarts after an unexpected error."""
+
+N_MEASUREMENTS_PER_FORECAST = 120
+"""Number of measurements of the system after which the stores are measured again, which is ten minutes by default."""
 
 N_RECENT_SUMMARIES = 20
 """Number of most recently stored summaries that a new leader reads."""
@@ -105,6 +112,7 @@ class AlertService(LeaderService):
                         self._follow_events(follower),
                         self._measure_system(),
                         self._measure_disks(),
+                        self._forecast_space(),
                         *self._external_reader.readers(),
                     )
             except (StoreError, RefusedError):
@@ -321,6 +329,20 @@ class AlertService(LeaderService):
         while True:
             disks = await asyncio.to_thread(read_free_disk_space, self._settings.folders, datetime.now(UTC))
             self._monitor.engine.set_system_value(SystemValue.DISK_FREE_PERCENT, disks)
+            await asyncio.sleep(self._settings.measure_interval_s)
+
+    async def _forecast_space(self) -> None:
+        """Follow the room in the stores. Measuring files and tables is slow, so it is done less often."""
+        await asyncio.sleep(self._settings.startup_grace_s)
+        forecasts: Sequence[DiskForecast] = ()
+        for n_measurements in itertools.count():
+            now, memory = datetime.now(UTC), None
+            if not n_measurements % N_MEASUREMENTS_PER_FORECAST:
+                with contextlib.suppress(RapidError, OSError):  # An unavailable store is reported separately.
+                    forecasts = await asyncio.to_thread(self._settings.forecast_space, now)
+            with contextlib.suppress(StoreError):  # Managed Redis services may refuse it.
+                memory = await self._job_queue.connection.run(read_memory())
+            self._monitor.engine.set_system_value(SystemValue.NIGHTS_UNTIL_FULL, measure_space(forecasts, memory, now))
             await asyncio.sleep(self._settings.measure_interval_s)
 
     async def _add_value(self, rule: AlertRule, value: Any) -> None:

@@ -77,8 +77,9 @@ class IdleCleanup(LeaderService):
         # Files that were too recent are looked at again on the next day.
         if self._state_at_last_cleanup.get(day_obs) in (signature, (signature, confirmed.date())):
             return
-        survey = cleanup.survey_night(day_obs, confirmed)
-        self._lacks_rows[day_obs] = survey.lacks_rows
-        if carry_out(cleanup, survey, now, role="head"):
-            has_recent = any(batch.n_recent for batch in survey.batches)
+        surveys = cleanup.survey_night(day_obs, confirmed), cleanup.survey_details(day_obs, confirmed)
+        self._lacks_rows[day_obs] = surveys[0].lacks_rows
+        successes = [carry_out(cleanup, survey, now, role="head") for survey in surveys]
+        if all(successes):
+            has_recent = any(batch.n_recent for survey in surveys for batch in survey.batches)
             self._state_at_last_cleanup[day_obs] = (signature, confirmed.date()) if has_recent else signature

@@ -51,6 +51,7 @@ def read_results(rows: Iterable[Any]) -> list[DetectorResult]:
             result = DetectorResult.model_validate_json(row.document)
             result.areas = from_json(getattr(row, "areas", None) or "{}") or {}
             result.calib_trials = _read_calib_trials(row, result)
+            result.has_expired_details = bool(getattr(row, "has_expired_details", None))
             results.append(result)
         except (ValueError, TypeError) as error:
             log.error(

@@ -1,6 +1,6 @@
 """The results of single detectors in the results store."""
 
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 from typing import Any
 
 import sqlalchemy as sa
@@ -25,6 +25,7 @@ _LOCK_RESULT = _RESULT_ID.with_only_columns(
     cast_to_text(_RESULT.document),
     cast_to_text(_RESULT.areas, "areas"),
     cast_to_text(_RESULT.calib_trials, "calib_trials"),
+    _RESULT.has_expired_details,
     _RESULT.exposure,
     _RESULT.detector,
 ).with_for_update()
@@ -90,13 +91,13 @@ class DetectorResultStore(SqlStore):
     @staticmethod
     def _write_result(connection: sa.Connection, result: DetectorResult) -> None:
         table = schema.detector_result
-        # Two fields have separate columns, because earlier releases refuse a document with an unknown field.
+        # Some fields have separate columns, because earlier releases refuse a document with an unknown field.
         row = record_to_row(
             table,
             result,
             areas=JsonText.of(result.areas),
             calib_trials=JsonText.of(result.calib_trials),
-            document=JsonText.of(result, without={"areas", "calib_trials"}),
+            document=JsonText.of(result, without={"areas", "calib_trials", "has_expired_details"}),
         )
         upsert(connection, table, [row], _RESULT_KEYS)
         # A separate query, because SQLite below 3.35 has no RETURNING.
@@ -151,11 +152,20 @@ class DetectorResultStore(SqlStore):
         selected = (
             cast_to_text(columns.document),
             cast_to_text(columns.calib_trials, "calib_trials"),
+            columns.has_expired_details,
             columns.exposure,
             columns.detector,
         )
         statement = sa.select(*selected).where(*conditions, *self._visible_results)
         return read_results(self._fetch(statement.order_by(without_index(columns.exposure), columns.pipeline)))
+
+    def list_without_areas(self, summary: ExposureSummary, exposures: Collection[int]) -> set[int]:
+        """Return those of some exposures whose areas have expired, in the run and the pipeline of a summary."""
+        statement = sa.select(_RESULT.exposure).filter_by(
+            camera=summary.camera, run=summary.run, pipeline=summary.pipeline, has_expired_details=True
+        )
+        statement = statement.where(_RESULT.exposure.in_(exposures), _RESULT.areas.is_(None))
+        return {row.exposure for row in self._fetch(statement.distinct())} if exposures else set()
 
     def finished_detectors(self, camera: str, exposure: int, *, run: str = "prompt") -> dict[str, frozenset[int]]:
         """Return the detectors of an exposure that have a result, by pipeline, so that they are not enqueued again."""

@@ -57,6 +57,7 @@ ADDITIONS: Mapping[str, Callable[[sa.Connection], None] | None] = {
     "marks and hindsight of nights": due_schema.mark_all_nights,
     "repair of lost results": due_schema.mark_regathered_nights,
     "trials of calibs": None,
+    "expired details": None,
 }
 """Tables and columns that were added after revision `NEWEST_REVISION`, by a name for each change, oldest first.
 

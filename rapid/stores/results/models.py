@@ -148,6 +148,13 @@ class DetectorResult(JobKindMixin, NoExtraFieldsModel):
     )
     """Stored in a separate column too."""
 
+    has_expired_details: bool = Field(
+        default=False,
+        exclude_if=lambda has_expired: not has_expired,
+        description="Whether the cleanup has removed the values of the amplifiers and the areas. Absent if false.",
+    )
+    """Stored in a separate column too."""
+
     timings: dict[str, float] = Field(default_factory=dict, description="Seconds per step; total_s, cpu_s, worker_s.")
     resources: dict[str, float] = Field(default_factory=dict, description="max_rss_mb, read_bytes, written_bytes.")
     products: dict[str, str] = Field(default_factory=dict, description="Keys in the products store, by kind.")

@@ -67,6 +67,7 @@ detector_result = camera_table(
     Column("document", JSON, nullable=False),
     Column("areas", JSON, nullable=True),  # `DetectorResult.areas`: metrics on a grid over the detector
     Column("calib_trials", JSON, nullable=True),
+    Column("has_expired_details", Boolean, nullable=True),
     UniqueConstraint("camera", "exposure", "run", "pipeline", "detector", name="uq_detector_result"),
     Index("ix_detector_result_day", "camera", "day_obs"),
 )

@@ -21,6 +21,7 @@ from rapid.stores.products.naming import StoredFile
 from rapid.stores.products.store import VerifiableStore
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.retention.calibs import CalibUsage, survey_calibs
+from rapid.stores.retention.details import ResultDetails
 from rapid.stores.retention.history import DeletionHistory, DeletionRecord
 from rapid.stores.retention.ledger import FileLedger
 from rapid.stores.retention.models import (
@@ -50,7 +51,7 @@ class DeletionResult:
 
 
 class Cleanup:
-    """The cleanup of one camera's products and calibs."""
+    """The cleanup of one camera's products, calibs and details of results."""
 
     def __init__(
         self, camera: Camera, results: ResultsStore, products: VerifiableStore, calibs: Path, policy: RetentionPolicy
@@ -58,11 +59,14 @@ class Cleanup:
         self.camera, self.policy = camera, policy
         self._results, self._products, self._calibs = results, products, calibs
         self.ledger = FileLedger(results.engine, products)
+        self._details = ResultDetails(results.engine, camera)
         self.history = DeletionHistory(products, camera.name)
 
     def list_nights(self) -> list[int]:
-        """Return the nights that have a folder in the products store, oldest first."""
-        return sorted(filter(None, map(parse_night_folder, self._products.list_folders(self.camera.name))))
+        """Return the nights that have results, or a folder in the products store, oldest first."""
+        with_products = filter(None, map(parse_night_folder, self._products.list_folders(self.camera.name)))
+        with_results = (day_obs for day_obs, _ in self._results.nights(self.camera.name))
+        return sorted({*with_products, *with_results})
 
     def read_night_signature(self, day_obs: int, now: datetime) -> tuple[frozenset[FileCategory], int, int]:
         """Return a night's expired categories and its numbers of summaries and files. A change calls for a new cleanup."""
@@ -75,12 +79,14 @@ class Cleanup:
         return NightIndex(self._results.engine, self._products, self.camera, day_obs)
 
     def survey_all(self, now: datetime) -> Iterator[Survey]:
-        """Yield the survey of each night, and then that of the calibs."""
+        """Yield the surveys of each night, and then that of the calibs."""
         lacks_rows = False
         for day_obs in self.list_nights():
             survey = self.survey_night(day_obs, now)
             lacks_rows |= survey.lacks_rows
             yield survey
+            if FileCategory.DETAILS in self.policy.days:
+                yield self.survey_details(day_obs, now)
         yield self.survey_calibs(now, lacks_rows=lacks_rows)
 
     def survey_night(self, day_obs: int, now: datetime) -> Survey:
@@ -89,6 +95,15 @@ class Cleanup:
             return survey_night(self.index_night(day_obs), self.policy, now=now)
         except StoreError as error:
             return Survey(self._products, day_obs, errors=[error.message], lacks_rows=True)
+
+    def survey_details(self, day_obs: int, now: datetime) -> Survey:
+        """Return which details of a night's results can be deleted. A night that cannot be read fails alone."""
+        if FileCategory.DETAILS not in list_expired_categories(self.policy, day_obs, self.camera.day_obs_at(now)):
+            return Survey(self._details, day_obs)
+        try:
+            return self._details.survey(day_obs, self.policy, now=now)
+        except StoreError as error:
+            return Survey(self._details, day_obs, errors=[error.message])
 
     def survey_calibs(self, now: datetime, *, lacks_rows: bool) -> Survey:
         """Return what can be deleted in the calib store. ``lacks_rows`` is true if that of any night's survey was."""

@@ -1,4 +1,4 @@
-"""The ledger of written files, which is the evidence that this installation wrote a picture or a star list.
+"""The ledger of written files, which is the evidence that this installation wrote a file that can expire.
 
 A writer records the size and checksum of each file that can expire, after it has written it. The cleanup deletes a file
 only while it still matches that entry. A writer that is killed in between leaves a file without an entry, which is kept.
@@ -8,13 +8,14 @@ import hashlib
 import os
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import cached_property
+from itertools import islice
 from pathlib import Path
 from typing import Any, NamedTuple
 from zlib import crc32
 
 import sqlalchemy as sa
 
-from rapid.stores.products.naming import PRODUCT_HASH
+from rapid.stores.products.naming import PRODUCT_HASH, is_safe_key
 from rapid.stores.products.s3 import is_s3_uri, parse_object_uri
 from rapid.stores.products.store import ProductsStore, url_to_path
 from rapid.stores.results.file_schema import written_file
@@ -22,6 +23,8 @@ from rapid.stores.results.sql import SqlStore
 from rapid.stores.retention.products import classify_product, parse_night_folder
 
 _KEY_COLUMNS = ("camera", "day_obs", "path")
+N_KEYS_PER_QUERY = 900
+"""Number of entries that are read at once. Databases limit the number of a query's parameters."""
 
 
 class LedgerEntry(NamedTuple):
@@ -30,7 +33,7 @@ class LedgerEntry(NamedTuple):
     Attributes
     ----------
     is_inherited
-        This database may be a copy, whose original still needs the file; see `FileLedger.read_night`.
+        This database may be a copy, whose original still needs the file.
     """
 
     size_bytes: int
@@ -93,21 +96,34 @@ class FileLedger(SqlStore):
         ]
         self._upsert(written_file, rows, _KEY_COLUMNS)
 
-    def read_night(self, camera: str, day_obs: int) -> dict[str, LedgerEntry]:
-        """Return the entries of a night by key.
+    @cached_property
+    def _is_inherited(self) -> sa.ColumnElement[bool]:
+        """The condition that an entry is not this database's own.
 
-        An entry is this database's own if neither store has moved since it was made. After a move, products in a data
-        folder belong to the database in that folder, and other products to a database that has stayed in its place.
+        An entry is its own if neither store has moved since it was made. After a move, products in a data folder belong
+        to the database in that folder, and other products to a database that has stayed in its place.
         """
-        column = written_file.c
-        is_same_database, is_same_store = (column[name] == tag for name, tag in self._tags.items())
+        is_same_database, is_same_store = (written_file.c[name] == tag for name, tag in self._tags.items())
         is_own_after_move = is_same_database if self._is_neighbour is None else sa.literal(self._is_neighbour)
-        is_inherited = ~sa.or_(is_same_database & is_same_store, ~is_same_store & is_own_after_move)
-        statement = sa.select(column.path, column.size_bytes, column.md5, is_inherited.label("is_inherited"))
-        return {
-            f"{camera}/{day_obs}/{row.path}": LedgerEntry(row.size_bytes, row.md5, bool(row.is_inherited))
-            for row in self._fetch(statement.where(column.camera == camera, column.day_obs == day_obs))
-        }
+        return ~sa.or_(is_same_database & is_same_store, ~is_same_store & is_own_after_move)
+
+    def read(self, keys: Iterable[str]) -> dict[str, LedgerEntry]:
+        """Return the entries of some files of one night, by key."""
+        column = written_file.c
+        wanted = filter(None, map(_split_key, filter(is_safe_key, keys)))
+        entries = {}
+        while chunk := list(islice(wanted, N_KEYS_PER_QUERY)):
+            camera, day_obs = chunk[0]["camera"], chunk[0]["day_obs"]
+            statement = sa.select(column.path, column.size_bytes, column.md5, self._is_inherited.label("is_inherited"))
+            statement = statement.where(column.path.in_(columns["path"] for columns in chunk))
+            for row in self._fetch(statement.filter_by(camera=camera, day_obs=day_obs)):
+                entries[f"{camera}/{day_obs}/{row.path}"] = LedgerEntry(row.size_bytes, row.md5, bool(row.is_inherited))
+        return entries
+
+    def has_inherited(self, camera: str, day_obs: int) -> bool:
+        """Return whether a night has an entry that is not this database's own."""
+        statement = sa.select(written_file.c.path).filter_by(camera=camera, day_obs=day_obs)
+        return bool(self._fetch(statement.where(self._is_inherited).limit(1)))
 
     def count(self, camera: str, day_obs: int) -> int:
         """Return the number of a night's entries that this database has made itself."""

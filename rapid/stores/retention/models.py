@@ -17,7 +17,7 @@ MAX_FAILURES = 16
 
 
 class DeletableStore(Protocol):
-    """A place from which the cleanup deletes files: a products store, the calibs' folder or a Butler repository."""
+    """A place from which the cleanup deletes: the products, the calibs, the results or a Butler repository."""
 
     def locate(self, key: str) -> str:
         """Return the path or the URI of a file, or of the root for an empty key."""
@@ -33,6 +33,12 @@ class FileCategory(StrEnum):
 
     PICTURES = "pictures"
     STAR_LISTS = "star_lists"
+    DETAILS = "details"
+    """The values of the amplifiers and the areas in the results of one exposure of the sky. They count as one file."""
+
+    PROVENANCE = "provenance"
+    """The files with the provenance of tables. The results have it too, so they expire with the details."""
+
     SUPERSEDED_CALIBS = "superseded_calibs"
     ORPHANS = "orphans"
     """Our own temporary files, which interrupted writes have left behind."""
@@ -54,7 +60,12 @@ class FileCategory(StrEnum):
     @property
     def label(self) -> str:
         """The name of the category as it is shown to users."""
-        labels = {FileCategory.ORPHANS: "temporary files", FileCategory.BUTLER_OUTPUTS: "Butler outputs"}
+        labels = {
+            FileCategory.DETAILS: "details of results",
+            FileCategory.PROVENANCE: "provenance files",
+            FileCategory.ORPHANS: "temporary files",
+            FileCategory.BUTLER_OUTPUTS: "Butler outputs",
+        }
         return labels.get(self, self.value.replace("_", " "))
 
 

@@ -15,6 +15,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta
 from functools import cached_property
+from itertools import groupby
 from typing import Any
 
 import sqlalchemy as sa
@@ -64,43 +65,48 @@ class SummaryCounter(SqlStore):
 class NightIndex(SqlStore):
     """The files of one night by folder, and the rows of the results store that belong to each folder.
 
-    The files are listed first. A writer stores a file before its entry, so a file that is being written looks unknown
-    or changed, and is kept.
+    It holds one exposure at a time, because a night of LSSTCam has more than half a million files. The files are listed
+    first. A writer stores a file before its entry, so a file that is being written looks unknown or changed, and is kept.
     """
 
     def __init__(self, engine: sa.Engine, products: VerifiableStore, camera: Camera, day_obs: int) -> None:
         super().__init__(engine)
         self.products, self.camera, self.day_obs = products, camera, day_obs
-        self._files: defaultdict[str, list[StoredFile]] = defaultdict(list)
-        for file in products.list_files(f"{camera.name}/{day_obs}/"):
-            self._files[file.key.rpartition("/")[0]].append(file)
-        self.entries = FileLedger(engine, products).read_night(camera.name, day_obs)
-        self._summary_ids = self._index(schema.exposure_summary, "version")
-        self._result_ids = self._index(schema.detector_result, "detector")
-        runs = {folder.split("/")[3] for folder in self._summary_ids}
+        self.ledger = FileLedger(engine, products)
+        summary_batches = self._index_batches(schema.exposure_summary)
+        self._batches = summary_batches | self._index_batches(schema.detector_result)
         self.night_keys = {
-            f"{camera.name}/{day_obs}/night/{run}/{kind}.{extension}"
-            for run in runs
+            f"{camera.name}/{day_obs}/night/{batch['run']}/{kind}.{extension}"
+            for batch in summary_batches.values()
             for kind, extension in NIGHT_PRODUCTS
         }
 
-    def _index(self, table: sa.Table, column: str) -> dict[str, dict[int, int]]:
-        """Return the ids of a table's rows by folder, and within it by the value of a column."""
-        names = ("exposure", "seq_num", "run", "pipeline", column, "id")
-        is_this_night = table.c.camera == self.camera.name, table.c.day_obs == self.day_obs
-        ids: defaultdict[str, dict[int, int]] = defaultdict(dict)
-        for row in self._fetch(sa.select(*(table.c[name] for name in names)).where(*is_this_night)):
+    def _index_batches(self, table: sa.Table) -> dict[str, dict[str, Any]]:
+        """Return the exposure, the run and the pipeline of each folder that has rows in a table."""
+        statement = sa.select(*table.c["exposure", "seq_num", "run", "pipeline"]).distinct()
+        batches = {}
+        for row in self._fetch(statement.filter_by(camera=self.camera.name, day_obs=self.day_obs)):
             prefix = exposure_prefix(self.camera.name, row.exposure, self.day_obs, row.seq_num)
-            ids[f"{prefix}/{row.run}/{row.pipeline}"][getattr(row, column)] = row.id
-        return dict(ids)
+            batch = {"exposure": row.exposure, "run": row.run, "pipeline": row.pipeline}
+            batches[f"{prefix}/{row.run}/{row.pipeline}"] = batch
+        return batches
+
+    def read_ids(self, column: sa.Column[int], folder: str) -> dict[int, int]:
+        """Return the ids of the rows that belong to a folder, by their value in a column."""
+        if folder not in self._batches:
+            return {}
+        statement = sa.select(column, column.table.c.id).filter_by(camera=self.camera.name, **self._batches[folder])
+        return dict(map(tuple, self._fetch(statement)))
 
     def list_folders(self) -> Iterator["ProductFolder"]:
         """Yield each folder that has files."""
-        for key, files in sorted(self._files.items()):
-            # An afterburner writes into a folder of its own, but its products are listed by the results that it extends.
-            base_key = key.removesuffix(AFTERBURNER_SUFFIX)
-            summary_ids, result_ids = self._summary_ids.get(base_key, {}), self._result_ids.get(base_key, {})
-            yield ProductFolder(self, key, files, self._files.get(base_key, []), summary_ids, result_ids)
+        listing = self.products.list_files(f"{self.camera.name}/{self.day_obs}/")
+        for _, of_exposure in groupby(listing, lambda file: file.key.split("/")[:3]):
+            files_by_folder: defaultdict[str, list[StoredFile]] = defaultdict(list)
+            for file in of_exposure:
+                files_by_folder[file.key.rpartition("/")[0]].append(file)
+            for key, files in sorted(files_by_folder.items()):
+                yield ProductFolder(self, key, files, files_by_folder.get(key.removesuffix(AFTERBURNER_SUFFIX), []))
 
     def read_documents(self, table: sa.Table, ids: dict[int, int]) -> dict[int, dict[str, Any]]:
         """Return the documents of rows, under the same numbers as their ids."""
@@ -114,17 +120,14 @@ class NightIndex(SqlStore):
 class ProductFolder:
     """The files of one folder, usually those of one pipeline on one exposure. Documents are read when first needed."""
 
-    def __init__(
-        self,
-        night: NightIndex,
-        key: str,
-        files: list[StoredFile],
-        base_files: list[StoredFile],
-        summary_ids: dict[int, int],
-        result_ids: dict[int, int],
-    ) -> None:
+    def __init__(self, night: NightIndex, key: str, files: list[StoredFile], base_files: list[StoredFile]) -> None:
         self.key, self.files = key, files
-        self._night, self._summary_ids, self._result_ids = night, summary_ids, result_ids
+        self.entries = night.ledger.read(file.key for file in files)
+        self._night = night
+        # An afterburner writes into a folder of its own, but its products are listed by the results that it extends.
+        base_key = key.removesuffix(AFTERBURNER_SUFFIX)
+        self._summary_ids = night.read_ids(schema.exposure_summary.c.version, base_key)
+        self._result_ids = night.read_ids(schema.detector_result.c.detector, base_key)
         self._summary_files = {
             file: int(match["version"])
             for file in base_files
@@ -177,7 +180,7 @@ class ProductFolder:
 
     def is_known(self, file: StoredFile) -> bool:
         """Whether the results store knows a file. This is only reported, and never a reason to delete it."""
-        if file.key in self._night.entries or self._summary_files.get(file) in self._summary_ids:
+        if file.key in self.entries or self._summary_files.get(file) in self._summary_ids:
             return True
         # The row of a detector suffices for its files: reading all results of a night would take minutes.
         detector = self._night.camera.by_name.get(file.name.partition(".")[0])
@@ -201,7 +204,7 @@ def survey_night(night: NightIndex, policy: RetentionPolicy, *, now: datetime) -
     """Return which files of a night can be deleted, and which are kept for lack of evidence."""
     expired = list_expired_categories(policy, night.day_obs, night.camera.day_obs_at(now))
     survey = Survey(night.products, night.day_obs)
-    survey.lacks_rows = any(entry.is_inherited for entry in night.entries.values())
+    survey.lacks_rows = night.ledger.has_inherited(night.camera.name, night.day_obs)
     for folder in night.list_folders():
         if FileCategory.SUPERSEDED_CALIBS in policy.days:  # Only they depend on it, and it reads every summary.
             survey.lacks_rows = survey.lacks_rows or folder.has_other_writer
@@ -220,7 +223,7 @@ def survey_night(night: NightIndex, policy: RetentionPolicy, *, now: datetime) -
             ):
                 survey.expire(file, category, is_recent=True)
             else:
-                _check_expired(survey, folder, file, category, night.entries.get(file.key))
+                _check_expired(survey, folder, file, category, folder.entries.get(file.key))
     return survey
 
 

@@ -8,6 +8,17 @@ from rapid.stores.retention.models import FileCategory, RetentionPolicy
 
 PICTURE_SUFFIXES = (".jpg", ".jpeg", ".png", ".webp", ".pgm", ".mp4", ".binned.fits", ".difference.fits")
 STAR_LIST_SUFFIXES = (".stars.json", ".difference_sources.json")
+PROVENANCE_SUFFIXES = (".provenance.json", ".afterburner_provenance.json")
+NIGHTLY_CATEGORIES = frozenset(
+    {
+        FileCategory.PICTURES,
+        FileCategory.STAR_LISTS,
+        FileCategory.DETAILS,
+        FileCategory.PROVENANCE,
+        FileCategory.SHADOW_OUTPUTS,
+    }
+)
+"""The categories whose period counts from the observing day."""
 _TILE_ARCHIVE = re.compile(r"_tiles\.v\d+\.zip$")
 N_KEY_PARTS = 6
 """Number of parts in the key of an exposure's product: camera, night, exposure, run, pipeline and file name."""
@@ -25,6 +36,8 @@ def classify_product(key: str) -> FileCategory | None:
         return FileCategory.PICTURES
     if key.endswith(f".{SHADOW_EXTENSION}"):
         return FileCategory.SHADOW_OUTPUTS
+    if key.endswith(PROVENANCE_SUFFIXES):
+        return FileCategory.PROVENANCE
     return FileCategory.STAR_LISTS if key.endswith(STAR_LIST_SUFFIXES) else None
 
 
@@ -51,5 +64,5 @@ def count_days(day_obs: int, today: int) -> int:
 def list_expired_categories(policy: RetentionPolicy, day_obs: int, today: int) -> frozenset[FileCategory]:
     """Return the categories of products whose retention period has ended for a night."""
     age_days = count_days(day_obs, today)
-    categories = {FileCategory.PICTURES, FileCategory.STAR_LISTS, FileCategory.SHADOW_OUTPUTS} & policy.days.keys()
+    categories = NIGHTLY_CATEGORIES & policy.days.keys()
     return frozenset(category for category in categories if age_days > policy.days[category])

@@ -203,7 +203,7 @@ def _read_provenance(header: Mapping[str, Any]) -> Provenance:
 
 
 def adopt_night(night: NightIndex, ledger: FileLedger) -> int:
-    """Enter the pictures and star lists of a night in the ledger, on the user's word that they are ours.
+    """Enter the files of a night that can expire in the ledger, on the user's word that they are ours.
 
     Only files that a summary or a result lists are adopted. A checksum that is already known stays, so a file that has
     changed is still kept. Returns the number of files.
@@ -214,7 +214,7 @@ def adopt_night(night: NightIndex, ledger: FileLedger) -> int:
         for file in folder.files:
             if file.is_link or classify_product(file.key) is None:
                 continue
-            if (entry := night.entries.get(file.key)) is not None:
+            if (entry := folder.entries.get(file.key)) is not None:
                 entries |= {file.key: entry} if entry.is_inherited else {}
             elif folder.is_listed(file) and not folder.has_other_writer:
                 entries[file.key] = LedgerEntry.of(night.products.get(file.key))

@@ -41,7 +41,9 @@ def make_cells(camera: Camera, values_by_detector: Mapping[int, RegionValues]) -
 
 
 def fwhm_by_region(result: DetectorResult) -> RegionValues:
-    """Return the FWHM in each region of a CCD [arcsec]."""
+    """Return the FWHM in each region of a CCD [arcsec]; that of the whole CCD if its areas have expired."""
+    if result.has_expired_details and not result.areas:
+        return (as_finite_float(result.metrics.get("psf_fwhm_arcsec")),) * N_AREAS
     return result.areas.get("fwhm_arcsec") or NOT_MEASURED
 
 

@@ -78,6 +78,9 @@ class FieldMap(NoExtraFieldsModel):
     reference_id: int | None = Field(
         default=None, description="The exposure that the transparency is relative to; null if a catalogue was used."
     )
+    has_expired_details: bool = Field(
+        default=False, description="Whether the cleanup has removed the values of regions that the map would use."
+    )
 
 
 class Stamp(NoExtraFieldsModel):

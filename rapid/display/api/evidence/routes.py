@@ -59,7 +59,12 @@ class EvidenceReader:
                 }
             )
         cells = field_map.make_cells(self._camera, values_by_detector)
-        return FieldMap(quantity=quantity, cells=cells, reference_id=reference.exposure_id if reference else None)
+        return FieldMap(
+            quantity=quantity,
+            cells=cells,
+            reference_id=reference.exposure_id if reference else None,
+            has_expired_details=any(result.has_expired_details for result in results.values()),
+        )
 
     async def make_stamps(self, row: ExposureRow, *, count: int, fwhm_arcsec: float | None) -> StampGrid:
         """Return the stamps of up to ``count`` stars, those near the centre first, with room for a FWHM.

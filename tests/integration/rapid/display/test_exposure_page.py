@@ -45,6 +45,20 @@ def test_identical_failures_are_grouped_into_one_entry(open_page, stage, url):
     expect(page.locator("#mosaic")).to_contain_text("There is no image of this exposure")
 
 
+def test_a_detector_and_a_map_say_that_details_have_expired(open_page, stage, url):
+    stage.post(1)
+    stage.finish(range(9))
+    stage.gather()
+    for result in stage.results.results(EXPOSURE):
+        stage.results.put_result(result.model_copy(update={"amps": {}, "areas": {}, "has_expired_details": True}))
+
+    page = open_page(f"{url}/exposure/{EXPOSURE}?detector=4")
+    expect(page.locator("#detail")).to_contain_text("The values of the amplifiers have expired.")
+    field_map = page.request.get(f"{url}/api/exposures/{EXPOSURE}/evidence/maps/fwhm").json()
+    assert field_map["has_expired_details"]
+    assert all(cell["value"] for cell in field_map["cells"])
+
+
 def test_a_detector_shows_amps_timings_and_provenance(open_page, stage, url):
     stage.post(1)
     stage.finish(range(9))

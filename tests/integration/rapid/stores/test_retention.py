@@ -27,14 +27,18 @@ from rapid.stores.retention.cleanup import Cleanup
 from rapid.stores.retention.forecast import forecast_disks
 from rapid.stores.retention.ledger import RecordingStore
 from rapid.stores.retention.models import FileCategory, KeepReason, RetentionPolicy
+from rapid.stores.retention.stored_sizes import DatabaseSize
 from tests.compatibility.archives import unpack
 from tests.support.records import make_result, make_summary
 
 CAMERA = load_camera("LSSTCam")
 LATER = (datetime.now(UTC) + timedelta(days=100)).replace(hour=18)
 """A time at which everything that a test has written is old."""
+WITH_DETAILS = (FileCategory.DETAILS, FileCategory.PROVENANCE)
 OLD_NIGHT, LAST_NIGHT = (CAMERA.day_obs_at(LATER - timedelta(days=days)) for days in (31, 30))
-EVERYTHING = RetentionPolicy({category: 30 for category in FileCategory if category.needs_retention_period})
+EVERYTHING = RetentionPolicy(
+    {category: 30 for category in FileCategory if category.needs_retention_period and category not in WITH_DETAILS}
+)
 
 
 @pytest.fixture(params=["directory", "bucket"])
@@ -61,11 +65,12 @@ def store_exposure(results, products, day_obs, seq_num=1, *, size=10, is_recorde
         summary.products[kind] = summary_key(summary, kind=kind, extension=extension)
     keys = result.products | summary.products | {"summary": summary_key(summary)}
     keys["movie"] = night_key("LSSTCam", day_obs, run="prompt", kind="movie", extension="mp4")
+    writer = RecordingStore(products, results.engine) if is_recorded else products
     for key in keys.values():
-        (RecordingStore(products, results.engine) if is_recorded else products).put(key, b"x" * size)
+        writer.put(key, b"x" * size)
     products.put(keys["summary"], summary.model_dump_json().encode())
     provenance = result.provenance.model_dump(mode="json") | {"products": result.products}
-    products.put(keys["provenance"], json.dumps(provenance).encode())
+    writer.put(keys["provenance"], json.dumps(provenance).encode())
     results.put_result(result)
     results.put_summary(summary)
     return keys
@@ -108,6 +113,8 @@ def test_each_period_deletes_its_own_files_of_older_nights(results, products, tm
     assert run_cleanup(results, products, tmp_path, EVERYTHING) == pictures
     assert list_products(products) == {*last.values(), *old.values()} - pictures - {old["stars"]}
     assert len(results.summaries("LSSTCam")) == 2
+    provenance = RetentionPolicy({FileCategory.PROVENANCE: 30})
+    assert run_cleanup(results, products, tmp_path, provenance) == {old["provenance"]}
 
 
 def test_files_without_a_row_are_kept(results, products, tmp_path):
@@ -329,6 +336,22 @@ def test_the_forecast_counts_raws_and_products_and_what_retention_frees(results,
     assert (forever.free_bytes, forever.nights_left, limited.nights_left) == (usage.free, 16, 32)
 
 
+def test_limits_in_the_settings_get_a_forecast(results, products, tmp_path):
+    for day_obs in (OLD_NIGHT, LAST_NIGHT):
+        store_exposure(results, products, day_obs, size=10**5)
+    database_gb = DatabaseSize(results.engine).measure_bytes() / 1e9
+    limits = {"results_limit_gb": 3.1 * database_gb, "products_limit_gb": 0.0074}
+
+    def count_nights(policy):
+        forecasts = forecast_disks(CAMERA, results, products, tmp_path / "calibs", policy, now=LATER, **limits)
+        return {forecast.setting: forecast.nights_left for forecast in forecasts if forecast.setting}
+
+    # Each night has 0.6 MB of products, of which 0.3 MB are pictures, and half of the database.
+    assert count_nights(RetentionPolicy()) == {"results_limit_gb": 4, "products_limit_gb": 10}
+    policy = RetentionPolicy({FileCategory.PICTURES: 0, FileCategory.DETAILS: 0})
+    assert count_nights(policy) == {"results_limit_gb": 2, "products_limit_gb": 21}
+
+
 async def test_the_head_cleans_up_only_while_no_exposures_arrive(results, folder, tmp_path):
     old, last = store_exposure(results, folder, OLD_NIGHT), store_exposure(results, folder, LAST_NIGHT)
     results.put_summary(make_summary(2, day_obs=LAST_NIGHT, gathered_at=LATER - timedelta(minutes=10)))
@@ -412,7 +435,7 @@ def test_what_a_restore_has_lost_is_recovered_and_expires_only_after_its_adoptio
     results.set_calib_state("LSSTCam", calib.calib_id, CalibState.CERTIFIED, author="test")
     assert CalibStore(tmp_path / "calibs", results).load(results.calib("LSSTCam", calib.calib_id)).image[0, 0] == 2
     assert "Nothing was deleted" in invoke(tmp_path, *expire)
-    assert "Adopted 5 files" in invoke(tmp_path, "--adopt")
+    assert "Adopted 6 files" in invoke(tmp_path, "--adopt")
     assert json.loads(invoke(tmp_path, *expire, "--json"))["pictures"]["n_files"] == 4
 
 

@@ -80,6 +80,7 @@ function resultOf(result, camera) {
 }
 
 function ampsOf(result, camera) {
+  if (result.has_expired_details) return el("p", { class: "dim" }, "The values of the amplifiers have expired.");
   const names = Object.keys(result.amps);
   if (!names.length) return null;
   const keys = [...new Set(names.flatMap((name) => Object.keys(result.amps[name])))];

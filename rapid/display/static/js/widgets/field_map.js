@@ -13,6 +13,7 @@ import { hasPixelScale } from "../shared/sizes.js";
 
 const MIN_FWHM_SPAN = 0.3; // as a fraction of the median, so that a uniform field looks uniform
 const MIN_LABELLED_CELL_EM = 3;
+const EXPIRED = "The values within the CCDs of this exposure have expired.";
 
 /**
  * @param {Cell[]} cells
@@ -60,15 +61,16 @@ const sortedValues = (cells) => cells.flatMap(({ value }) => (value === null ? [
  * @returns {Promise<HTMLElement[]>}
  */
 export async function makeFieldMap({ exposure_id: exposureId, faults }, quantity) {
-  /** @type {{cells: Cell[], reference_id: ?number}} */
-  const { cells, reference_id: referenceId } = await getJSON(`/api/exposures/${exposureId}/evidence/maps/${quantity}`);
+  /** @type {{cells: Cell[], reference_id: ?number, has_expired_details: boolean}} */
+  const map = await getJSON(`/api/exposures/${exposureId}/evidence/maps/${quantity}`);
+  const { cells, reference_id: referenceId } = map;
   const values = sortedValues(cells);
   const isFwhm = quantity === "fwhm";
   if (!values.length) {
     const reason = isFwhm
       ? "There are too few stars for a map of the FWHM."
       : "A transparency map needs a reference catalogue, or stars in common with an earlier good exposure of this field.";
-    return [el("p", { class: "placeholder" }, reason)];
+    return [el("p", { class: "placeholder" }, map.has_expired_details ? EXPIRED : reason)];
   }
   const [min, median, max] = [values[0], values[values.length >> 1], values[values.length - 1]];
   const margin = Math.max(MIN_FWHM_SPAN * median - (max - min), 0) / 2;
@@ -92,5 +94,6 @@ export async function makeFieldMap({ exposure_id: exposureId, faults }, quantity
       `${format(high)}${unit}${isFwhm ? " worse" : ""}`,
     ),
     el("p", { class: "caption" }, referenceId ? `${spread}, relative to ${nameOf(referenceId)}` : spread),
+    ...(map.has_expired_details ? [el("p", { class: "caption" }, EXPIRED)] : []),
   ];
 }

@@ -13,6 +13,7 @@ from rapid.board.control.backup import ControlBackup
 from rapid.board.control.store import AsyncControlStore
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.data_loss import read_data_loss
+from rapid.board.dispatch.memory import read_memory
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.dispatch.redis_operation import Command
 from rapid.board.next_visit.models import NextVisit
@@ -21,6 +22,7 @@ from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.head.alerts import watch
 from rapid.head.alerts.arrivals import MissingExposureFinder
 from rapid.head.alerts.settings import AlertSettings
 from rapid.head.alerts.watch import AlertService
@@ -35,6 +37,7 @@ from rapid.stores.products.s3 import parse_store_url
 from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.due import DueStore
 from rapid.stores.results.models import DetectorStatus
+from rapid.stores.retention.space import DiskForecast
 from rapid.stores.trends.alarms import AlarmStore
 from tests.integration.rapid.outside.kafka.conftest import Broker
 from tests.integration.rapid.publish.alerts.conftest import CAMERA, EXAMPLE_RULES, make_judged_summary
@@ -294,6 +297,27 @@ async def test_a_summary_that_no_gather_takes_raises_an_alert(night):
         assert "Restart the gather" in (await night.wait_for_alert("no_gather")).trouble.text
         await night.board.connection.run(ask("DEL", gathers))
         await night.wait_for_alert("no_gather", "resolve")
+
+
+async def test_a_store_that_will_be_full_in_a_week_raises_an_alert(night, monkeypatch):
+    def limit_memory(n_bytes):
+        yield Command(("CONFIG", "SET", "maxmemory", n_bytes))
+
+    monkeypatch.setattr(watch, "N_MEASUREMENTS_PER_FORECAST", 1)
+    forecasts = [DiskForecast("the products", 7 * 10**9, 10**9, 7, "products_limit_gb"), DiskForecast("/data", 8, 1, 8)]
+    async with night.head(forecast_space=lambda _now: forecasts):
+        assert (await night.wait_for_alert("low_space")).problem.text == (
+            "The space for the products will last about 7 nights (7.0 GB free, 1.0 GB per night). "
+            "Shorten the retention periods, or raise products_limit_gb."
+        )
+        forecasts[0] = DiskForecast("the products", 7 * 10**9, 10**9, None, "products_limit_gb")
+        await night.wait_for_alert("low_space", "resolve")
+
+        memory = await night.board.connection.run(read_memory())
+        await night.board.connection.run(limit_memory(round(memory.used_bytes / 0.85)))
+        assert "Raise its maxmemory" in (await night.wait_for_alert("low_space")).problem.text
+        await night.board.connection.run(limit_memory(0))
+        await night.wait_for_alert("low_space", "resolve")
 
 
 async def test_faults_of_the_system_itself_raise_alerts(night, tmp_path):
