@@ -18,6 +18,8 @@ MIN_STAR_SIGMA = 8.0
 STAR_RING_RADII_PX = (12, 32)
 """Distances at which a star must have faded. The second one tells it from the centre of the shadow of a dust grain."""
 MAX_STAR_CANDIDATES = 5000
+N_BAND_ROWS = 512
+"""Number of rows in which stars are searched at a time. The filters of a whole CCD would take 200 MB."""
 MIN_RESPONSE = 0.3
 """Response below which a part of a flat is too dark to search for stars."""
 
@@ -56,19 +58,32 @@ def count_stars(flat: NDArray[np.float32], *, is_colour: bool) -> int:
     smooth = cv2.medianBlur(np.ascontiguousarray(flat), 3)
     noise = MAD_TO_SIGMA * float(np.median(np.abs(smooth[::16, 4:] - smooth[::16, :-4]))) / np.sqrt(2.0)
     contrast = max(MIN_STAR_CONTRAST, MIN_STAR_SIGMA * noise)
-    window = (2 * STAR_RING_RADII_PX[0] + 1,) * 2
-    excess = smooth - cv2.blur(smooth, window)
-    is_peak = (smooth == cv2.dilate(smooth, np.ones(window, np.uint8))) & (excess > contrast / 2)
-    # The median filter gives a peak a flat top, of which one pixel is kept.
-    centres = cv2.connectedComponentsWithStats(cv2.dilate(is_peak.astype(np.uint8), np.ones((3, 3), np.uint8)))[3][1:]
-    x, y = np.rint(centres[:MAX_STAR_CANDIDATES]).astype(np.intp).T
+    centres = np.concatenate([_find_peaks(smooth, top, contrast) for top in range(0, len(smooth), N_BAND_ROWS)])
+    x, y = centres[:MAX_STAR_CANDIDATES].T
+
     angles = np.arange(8)[:, None] * np.pi / 4
     margin_px, (height, width) = STAR_RING_RADII_PX[0], smooth.shape
     is_star = (np.minimum(x, width - 1 - x) >= margin_px) & (np.minimum(y, height - 1 - y) >= margin_px)
-    darkest = cv2.erode(smooth, np.ones((margin_px + 1,) * 2, np.uint8))[y, x]
+    offsets = np.arange(-margin_px // 2, margin_px // 2 + 1)[:, None]
+    core_y, core_x = (y + offsets).clip(0, height - 1), (x + offsets).clip(0, width - 1)
+    darkest = smooth[core_y[:, None], core_x].min(axis=(0, 1))
     for radius_px in STAR_RING_RADII_PX:
         ring_y = np.rint(y + radius_px * np.sin(angles)).astype(np.intp).clip(0, height - 1)
         ring_x = np.rint(x + radius_px * np.cos(angles)).astype(np.intp).clip(0, width - 1)
         level = np.sort(smooth[ring_y, ring_x], axis=0)[-3]
         is_star &= (smooth[y, x] > level + contrast) & (darkest > level - contrast) & (level > MIN_RESPONSE)
     return int(np.count_nonzero(is_star))
+
+
+def _find_peaks(smooth: NDArray[np.float32], top: int, contrast: float) -> NDArray[np.intp]:
+    """Return x and y of the local maxima in the `N_BAND_ROWS` rows from ``top`` on, of shape (n, 2)."""
+    side_px = 2 * STAR_RING_RADII_PX[0] + 1
+    first_row = max(top - 2 * side_px, 0)
+    band = smooth[first_row : top + N_BAND_ROWS + 2 * side_px]
+
+    excess = band - cv2.blur(band, (side_px, side_px))
+    is_peak = (band == cv2.dilate(band, np.ones((side_px, side_px), np.uint8))) & (excess > contrast / 2)
+    # The median filter gives a peak a flat top, of which one pixel is kept.
+    tops = cv2.dilate(is_peak.astype(np.uint8), np.ones((3, 3), np.uint8))
+    centres = np.rint(cv2.connectedComponentsWithStats(tops)[3][1:] + (0, first_row)).astype(np.intp)
+    return centres[(top <= centres[:, 1]) & (centres[:, 1] < top + N_BAND_ROWS)]
