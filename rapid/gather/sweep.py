@@ -40,7 +40,10 @@ def find_group(summary: ExposureSummary, results: ResultsStore) -> list[Exposure
     Without a GROUPID, the group is the sequence of consecutive exposures of the same image type.
     """
     group_id = summary.metadata.group_id
-    night_summaries = results.summaries(summary.camera, day_obs=summary.day_obs, run=summary.run, limit=None)
+    image_type = None if group_id is None else summary.image_type
+    night_summaries = results.summaries(
+        summary.camera, day_obs=summary.day_obs, run=summary.run, image_type=image_type, limit=None
+    )
     if group_id is None:
         boundaries = [other.exposure for other in night_summaries if other.image_type != summary.image_type]
         previous_boundary = max((exposure for exposure in boundaries if exposure < summary.exposure), default=0)

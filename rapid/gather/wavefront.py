@@ -68,7 +68,9 @@ def find_later_partners(summary: ExposureSummary, results: ResultsStore) -> list
 def _find_partner(summary: ExposureSummary, results: ResultsStore) -> ExposureSummary | None:
     if summary.image_type != ImageType.CWFS.value:
         return None
-    night_summaries = results.summaries(summary.camera, day_obs=summary.day_obs, run=summary.run, limit=None)
+    night_summaries = results.summaries(
+        summary.camera, day_obs=summary.day_obs, run=summary.run, image_type=summary.image_type, limit=None
+    )
     return choose_partner(summary, (other for other in night_summaries if other.pipeline == summary.pipeline))
 
 

@@ -15,6 +15,7 @@ from rapid.base.runtime.threads import in_thread
 from rapid.errors import StoreError
 from rapid.publish.science_detectors import is_science_summary
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -88,7 +89,7 @@ class ExposureLog:
         if last is not None and last[0] == messages and (not messages or last[1] == n_exposures):
             return []
         changed = []
-        for summary in filter(is_science_summary, self._results.summaries(self._camera, day_obs=day_obs, limit=None)):
+        for summary in filter(is_science_summary, iter_summaries(self._results, self._camera, day_obs=day_obs)):
             metrics = combine_messages(messages.get(summary.seq_num, []))
             if any(summary.metrics.get(name) != value for name, value in metrics.items()):
                 changed.append(self._results.add_to_summary(summary, metrics=metrics))

@@ -10,6 +10,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Coroutine, Sequence
 from datetime import UTC, datetime
+from itertools import islice
 from typing import Any
 
 import structlog
@@ -37,6 +38,7 @@ from rapid.publish.rubintv.publisher import RubinTVPublisher
 from rapid.redaction import hide_known_secrets
 from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.night import PAGE_SIZE, iter_summaries
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -294,13 +296,13 @@ class Publisher:
             except RapidError as error:
                 # Without the checksums, all objects are uploaded again. That is harmless, because keys and contents are the same.
                 self._report_problem(f"the bucket cannot be listed: {error.message}")
-        summaries = await asyncio.to_thread(
-            self._results.summaries, self._camera, day_obs=day_obs, limit=None, run=PROMPT
-        )
-        for summary in summaries:
-            self._publish(summary)
-        log.info("night read", day_obs=day_obs, n_summaries=len(summaries))
-        return len(summaries)
+        summaries, n_summaries = iter_summaries(self._results, self._camera, day_obs=day_obs), 0
+        while page := await asyncio.to_thread(list, islice(summaries, PAGE_SIZE)):
+            for summary in page:
+                self._publish(summary)
+            n_summaries += len(page)
+        log.info("night read", day_obs=day_obs, n_summaries=n_summaries)
+        return n_summaries
 
     async def _handle_events(self, events: Sequence[Event]) -> None:
         changes: dict[BatchKey, str] = {}

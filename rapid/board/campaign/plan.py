@@ -17,6 +17,7 @@ from rapid.outside.arrival.listing import ExposureRaws
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.exclusions.rules import MetricRule, RuleError, parse_rule
 from rapid.stores.results.models import DetectorState, Scalar
+from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
 
 MAX_EXPOSURES = 20_000
@@ -169,8 +170,7 @@ def list_night_exposures(
 ) -> list[CampaignExposure]:
     """Return every exposure of a night that has a raw or a summary."""
     candidates: dict[int, CampaignExposure] = {}
-    summaries = results.summaries(camera, day_obs=day_obs, limit=None, run=None)
-    for summary in summaries:
+    for summary in iter_summaries(results, camera, day_obs=day_obs, run=None):
         candidate = candidates.setdefault(summary.exposure, CampaignExposure(summary.exposure, day_obs))
         candidate.image_type = candidate.image_type or summary.image_type
         candidate.info = candidate.info or dict(summary.info)

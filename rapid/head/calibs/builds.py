@@ -20,6 +20,7 @@ from rapid.head.calibs.late_calibs import LateCalibReprocessor, select_earlier_n
 from rapid.head.calibs.planner import BuildPlanner, make_build_key
 from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSettings
 from rapid.stores.exclusions.rule_store import RuleStore
+from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import UNSETTLED, DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -96,7 +97,7 @@ class CalibBuilder(LeaderService):
 
     async def _enqueue_due_builds(self, day_obs: int) -> None:
         summaries = await asyncio.to_thread(
-            self._results.summaries, self._camera.name, day_obs=day_obs, limit=None, run=PROMPT
+            load_compact_exposure_summaries, self._results, self._camera.name, day_obs, run=PROMPT
         )
         summary_by_key = {
             BatchKey(run=PROMPT, exposure_id=summary.exposure, pipeline=summary.pipeline): summary

@@ -26,6 +26,7 @@ from rapid.head.batch_tracker import BatchTracker, StoredBatch
 from rapid.outside.arrival.inspect_file import read_stat_signature
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.results.models import DetectorState
+from rapid.stores.results.night import iter_summaries
 
 log = structlog.get_logger()
 
@@ -104,7 +105,7 @@ class LateCalibReprocessor:
             key
             for day_obs, _ in nights
             if day_obs >= first_night
-            for summary in self._results.summaries(name, day_obs=day_obs, limit=None, run=PROMPT)
+            for summary in iter_summaries(self._results, name, day_obs=day_obs)
             if is_prompt_sky_batch(
                 key := BatchKey(run=PROMPT, exposure_id=summary.exposure, pipeline=summary.pipeline), summary.image_type
             )

@@ -14,6 +14,7 @@ from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.head.exposures import ArrivingExposure, RecentExposures
 from rapid.outside.arrival.models import RawHeader
+from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
 
 N_NIGHTS_SEARCHED = 3
@@ -126,7 +127,7 @@ class ExposureFinder:
         def search() -> dict[int, ExposureMetadata]:
             by_exposure: dict[int, ExposureMetadata] = {}
             for day_obs, _ in self._results.nights(self._camera.name)[:N_NIGHTS_SEARCHED]:
-                for summary in self._results.summaries(self._camera.name, day_obs=day_obs, limit=None):
+                for summary in iter_summaries(self._results, self._camera.name, day_obs=day_obs):
                     metadata = LocatedExposure(summary.exposure, summary.image_type, summary.info).metadata
                     by_exposure.setdefault(summary.exposure, metadata)
                     if metadata.group_id is not None:  # A guider's summary may lack it.

@@ -46,6 +46,7 @@ from rapid.publish.rubintv.keys import (
 from rapid.publish.rubintv.models import MOVIES, CameraSpec, ChannelSpec, RubinTVConfig
 from rapid.publish.rubintv.night import PublishedNight, dump
 from rapid.publish.rubintv.night_report import NightFigure, draw_figure, list_figures, report_texts
+from rapid.stores.nightlog.night import keep_only_reported_metrics
 from rapid.stores.products.naming import night_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
@@ -256,14 +257,17 @@ class RubinTVPublisher:
     # Pictures
 
     def _enqueue_pictures(self, summary: ExposureSummary) -> None:
+        reduced = keep_only_reported_metrics(summary)  # After a start, the pictures of two whole nights wait.
         for camera in self.catalogue.cameras:
             for channel, spec in camera.channels.items():
                 try:
-                    self._enqueue_picture(camera, channel, spec, summary)
+                    self._enqueue_picture(camera, channel, spec, summary, reduced)
                 except ValueError as error:
                     log.warning("picture is skipped", channel=channel, exposure_id=summary.exposure, error=str(error))
 
-    def _enqueue_picture(self, camera: CameraSpec, channel: str, spec: ChannelSpec, summary: ExposureSummary) -> None:
+    def _enqueue_picture(
+        self, camera: CameraSpec, channel: str, spec: ChannelSpec, summary: ExposureSummary, reduced: ExposureSummary
+    ) -> None:
         make: Callable[[], bytes | None]
         if spec.pipelines and summary.pipeline not in spec.pipelines:
             return
@@ -279,11 +283,11 @@ class RubinTVPublisher:
             rank = RANK_STORED_IMAGE
             make = partial(self._products.get, product)
         elif spec.make == "witness" and has_witness:
-            extension, rank, make = "jpg", RANK_DRAWN_IMAGE, lambda: self._draw_witness(summary)
+            extension, rank, make = "jpg", RANK_DRAWN_IMAGE, partial(self._draw_witness, reduced)
         elif spec.make == "stars" and has_witness and summary.metrics.get("n_psf_stars_median"):
-            extension, rank, make = "png", RANK_DRAWN_IMAGE, lambda: self._draw_stars(summary)
+            extension, rank, make = "png", RANK_DRAWN_IMAGE, partial(self._draw_stars, reduced)
         elif spec.make == "timeline" and is_shown and can_draw:
-            extension, rank, make = "png", RANK_DRAWN_IMAGE, lambda: self._draw_timeline(summary)
+            extension, rank, make = "png", RANK_DRAWN_IMAGE, partial(self._draw_timeline, reduced)
         else:
             return
         key = image_key(camera.name, summary.day_obs, channel, summary.seq_num, extension)

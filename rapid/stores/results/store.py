@@ -180,13 +180,15 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
         limit: int | None = 1000,
         before: int | None = None,
         run: str | None = "prompt",
+        image_type: str | None = None,
     ) -> list[ExposureSummary]:
         """Return the newest version of each summary, newest exposure first.
 
         Parameters
         ----------
         limit
-            Maximum number of summaries; None for all of a night.
+            Maximum number of summaries; None for all of a night. A role uses `iter_summaries` instead, because a night of
+            LSSTCam takes hundreds of megabytes.
         before
             Only exposures with a smaller id: for paging.
         """
@@ -195,6 +197,7 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
             columns.newest,
             *self._visible_summaries,
             *match_values((columns.camera, camera), (columns.day_obs, day_obs), (columns.run, run)),
+            *match_values((columns.image_type, image_type)),
         ]
         exposure = columns.exposure if day_obs is None else without_index(columns.exposure)
         if before is not None:
