@@ -19,7 +19,16 @@ from pathlib import Path
 
 import psutil
 from sky_raws import CAMERA_NAME, SharedPixelRaws, make_calibration_blocks, make_science_block, plan_exposures
-from whole_system import StagedExposure, System, Timing, measure_cpu_s, stage_exposure, start_system, wait_until_idle
+from whole_system import (
+    StagedExposure,
+    System,
+    Timing,
+    measure_cpu_s,
+    measure_private_memory,
+    stage_exposure,
+    start_system,
+    wait_until_idle,
+)
 
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import CalibState
@@ -28,11 +37,6 @@ N_SCIENCE = 4
 """Number of science exposures before and after the calibration. The first of each is left out of the medians."""
 
 MEMORY_INTERVAL_S = 0.02
-
-
-def measure_private_memory(processes: list[psutil.Process]) -> int:
-    """Return the resident memory of some processes without mapped files [byte]."""
-    return sum(memory.rss - memory.shared for memory in (process.memory_info() for process in processes))
 
 
 @contextmanager

@@ -17,7 +17,7 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from bench.bench_growth import RAPID, measure_cpu_ms, start_role
+from bench.role_costs import RAPID, measure_cpu_ms, start_role
 from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.stores.results.features import exposure_features
 from rapid.stores.results.store import open_results

@@ -74,7 +74,7 @@ def add_noise(result: DetectorResult, rng: np.random.Generator) -> dict[str, obj
     }
     magnitudes = {
         name: [value and round(rng.normal(value, NOISE), 3) for value in result.areas[name]]
-        for name in ("star_mag", "star_core_mag")
+        for name in result.areas.keys() & {"star_mag", "star_core_mag"}
     }
     return {"metrics": metrics, "areas": result.areas | magnitudes}
 
@@ -86,6 +86,8 @@ class SharedPixelRaws:
     ----------
     n_distinct
         Number of CCDs to render, divided between the vendors. Each vendor has at least one.
+    repeats_pixels
+        Whether all exposures get the pixels of the first one.
 
     Attributes
     ----------
@@ -93,7 +95,8 @@ class SharedPixelRaws:
         For each detector id, the detector whose pixels it gets. A donor gets its own, so its calibs fit all that it serves.
     """
 
-    def __init__(self, detector_ids: Iterable[int], n_distinct: int) -> None:
+    def __init__(self, detector_ids: Iterable[int], n_distinct: int, *, repeats_pixels: bool = False) -> None:
+        self._repeats_pixels = repeats_pixels
         self.camera = load_camera(CAMERA_NAME)
         self._renderer = Renderer(self.camera, 1)
         detectors = [self.camera.by_id[number] for number in detector_ids]
@@ -109,7 +112,7 @@ class SharedPixelRaws:
 
     def make_raw(self, exposure: PlannedExposure, detector_id: int) -> bytes:
         """Return one CCD's raw. Rendered pixels are cached for the most recent exposure."""
-        if exposure.exposure_id != self._exposure_id:
+        if exposure.exposure_id != self._exposure_id and not self._repeats_pixels:
             self._exposure_id, self._extensions = exposure.exposure_id, {}
         donor = self.pixel_donors[detector_id]
         if donor.id not in self._extensions:

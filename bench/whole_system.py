@@ -27,8 +27,8 @@ from replay.simulated.all_kernels import compile_all_kernels
 from replay.simulated.night import expected_sensors
 from replay.simulated.plan import PlannedExposure
 
-MAX_IDLE_CPU_S = 0.1
-"""Maximum CPU time of all roles within two seconds for which they count as idle [s]."""
+MAX_IDLE_CORES = 0.05
+"""Maximum use of the CPU by all roles at which they count as idle."""
 
 EVENT_TIMEOUT_S = 300.0
 """The benchmark fails if the job queue has no event for this time [s]."""
@@ -93,6 +93,11 @@ def measure_cpu_s(supervisor: Supervisor) -> Counter[str]:
     return cpu_s
 
 
+def measure_private_memory(processes: list[psutil.Process]) -> int:
+    """Return the resident memory of some processes without mapped files [byte]."""
+    return sum(memory.rss - memory.shared for memory in (process.memory_info() for process in processes))
+
+
 def follow_events(job_queue: JobQueue) -> Iterator[Event]:
     """Yield the events of the job queue, and exit if they stop."""
     last_id = "0"
@@ -102,12 +107,16 @@ def follow_events(job_queue: JobQueue) -> Iterator[Event]:
     sys.exit(f"There was no event for {EVENT_TIMEOUT_S:.0f} s.")
 
 
-def wait_until_idle(supervisor: Supervisor) -> float:
-    """Wait until the roles are idle, as between two exposures; return their CPU time so far [s]."""
-    previous_s, cpu_s = -math.inf, measure_cpu_s(supervisor).total()
-    while cpu_s - previous_s > MAX_IDLE_CPU_S:
-        ThreadEvent().wait(2.0)
-        previous_s, cpu_s = cpu_s, measure_cpu_s(supervisor).total()
+def wait_until_idle(supervisor: Supervisor, *, interval_s: float = 2.0, busy_role: str = "") -> float:
+    """Wait until the roles but one are idle, as between two exposures; return their CPU time so far [s]."""
+
+    def add_up() -> float:
+        return sum(cpu_s for label, cpu_s in measure_cpu_s(supervisor).items() if label != busy_role)
+
+    previous_s, cpu_s = -math.inf, add_up()
+    while cpu_s - previous_s > MAX_IDLE_CORES * interval_s:
+        ThreadEvent().wait(interval_s)
+        previous_s, cpu_s = cpu_s, add_up()
     return cpu_s
 
 

@@ -1,5 +1,6 @@
 """`rapid cluster`: show, scale, restart, drain, update and size the Kubernetes pods that run the system."""
 
+import math
 import signal
 import sys
 import threading
@@ -326,9 +327,12 @@ def plan(
     pipeline: Annotated[
         str, typer.Option(help="Pipeline to plan for; single_frame is planned beside the quick look.")
     ] = "quicklook",
+    visits: Annotated[
+        int | None, typer.Option(min=1, max=1_000_000, help="Visits in a night; those of ten hours by default.")
+    ] = None,
     as_json: AsJson = False,
 ) -> None:
-    """Print the workers, cores, memory and nodes that a camera needs, and the expected times to the summary.
+    """Print the workers, cores, memory, nodes and storage that a camera needs, and the expected times to the summary.
 
     Example: rapid cluster plan --camera LSSTCam --cadence 34
 
@@ -349,11 +353,14 @@ def plan(
     )
     from replay.simulated.job_costs import load_costs, load_optional_costs
     from replay.simulated.queue_simulation import ClusterLoad, Nodes
+    from replay.simulated.storage_plan import OBSERVING_S, REQUEST_NIGHTS, measure_pipeline, plan_redis, plan_storage
 
     camera_definition = Stores(camera).camera
-    n_detectors = len(parse_pattern(pattern).detectors(camera_definition))
+    detectors = [camera_definition.by_id[number] for number in parse_pattern(pattern).detectors(camera_definition)]
+    n_detectors = len(detectors)
     has_single_frame = pipeline == SINGLE_FRAME
-    costs = load_costs("quicklook" if has_single_frame else pipeline, costs_from, camera_definition)
+    main_pipeline = "quicklook" if has_single_frame else pipeline
+    costs = load_costs(main_pipeline, costs_from, camera_definition)
     demand = ClusterLoad(detectors=n_detectors, cadence_s=cadence, arrival_s=arrival)
     nodes = Nodes(cores=node_cores, memory_gb=node_memory, failover_s=failover)
     n_halves = sum(detector.purpose is DetectorPurpose.WAVEFRONT for detector in camera_definition.detectors)
@@ -377,11 +384,18 @@ def plan(
     if n_halves:
         whole = demand.model_copy(update={"detectors": len(camera_definition.science_ids)})
         wavefronts = plan_wavefronts(whole, wavefront_costs, nodes, n_halves=n_halves, workers=cluster_plan.workers)
+
+    n_visits = visits or math.ceil(OBSERVING_S / cadence)
+    measured = measure_pipeline(costs_from, camera_definition, main_pipeline) if costs_from else None
+    storage = plan_storage(camera_definition, detectors, n_visits, has_single_frame=has_single_frame, measured=measured)
+    redis_mb = plan_redis(camera_definition, n_detectors, n_visits, has_single_frame=has_single_frame).level_bytes / 1e6
     if as_json:
         print_json(
             {
                 "costs": costs.model_dump(),
                 **asdict(cluster_plan),
+                "redis_mb": redis_mb,
+                "night": asdict(storage),
                 "wavefronts": wavefronts and asdict(wavefronts),
                 "single_frame": single_frame,
             }
@@ -399,7 +413,13 @@ def plan(
     print(f"cores       {cluster_plan.cores:.0f}")
     print(f"memory      {cluster_plan.memory_gb:.0f} GB")
     print(f"nodes       {cluster_plan.nodes} of {node_cores} cores and {node_memory:g} GB")
-    print(f"redis       {cluster_plan.redis_mb:.0f} MB")
+    growth = (
+        f"; it grows by {storage.redis_mb:.0f} MB in each of the first {REQUEST_NIGHTS} nights"
+        if storage.redis_mb
+        else ""
+    )
+    print(f"redis       {redis_mb:.0f} MB at most{growth}")
+    print(f"each night  {storage.describe()}")
     print(
         f"to summary  p50 {normal_latency.p50_s:.1f} s, p90 {normal_latency.p90_s:.1f} s, p99 {normal_latency.p99_s:.1f} s after the first raw"
     )

@@ -62,7 +62,6 @@ class ClusterPlan:
     cores: float
     memory_gb: float
     nodes: int
-    redis_mb: float
     latency: Latency
     lost_workers: int
     after_node_failure: Latency
@@ -188,7 +187,6 @@ def plan_cluster(
         cores=cores,
         memory_gb=memory_gb,
         nodes=n_nodes,
-        redis_mb=redis_mb(demand),
         latency=latency,
         lost_workers=n_lost_workers,
         after_node_failure=simulate_latency(
@@ -232,15 +230,6 @@ def _advise_on_overload(demand: ClusterLoad, latency: Latency, load: float, work
 
 def _advise_shedding(fraction: float) -> str:
     return f"let load shedding go to {'ccd_checkerboard' if fraction >= 0.5 else 'raft_checkerboard or fewer'}"
-
-
-def redis_mb(demand: ClusterLoad) -> float:
-    """Return the memory that Redis needs [MB]. 10 MB were measured for 205 detectors, nearly all for the event stream.
-
-    It grows with the number of detectors, but not with the number of exposures. The result is doubled, because a rewrite
-    of the append-only file may need as much again.
-    """
-    return 2 * (5.0 + 5.0 * demand.detectors / 205)
 
 
 def _find_min_workers(demand: ClusterLoad, costs: JobCosts, target_s: float, seed: int) -> int | None:

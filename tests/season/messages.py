@@ -28,12 +28,15 @@ from tests.support.waiting import wait_until
 PATH = Path(__file__).with_name("messages.json")
 TIMEOUT_S = 1200.0
 
+SCIENCE_CCDS = ["R22_S11", "R01_S11"]
+"""One of each vendor."""
 CORNERS = [f"{raft}_SW{half}" for raft in ("R00", "R04", "R40", "R44") for half in (0, 1)]
 SKY = {"kind": "science", "n": 1, "program": "BLOCK-419", "bright_stars_per_deg2": 2150}
 SPECTRUM = {"kind": "science", "n": 1, "physical_filter": "empty~holo4_003", "standard_star": {"magnitude": 8.7}}
 PLANS: dict[str, dict[str, Any]] = {
     "LSSTCam": {
         "camera": "cameras/LSSTCam.yaml",
+        "detectors": [*SCIENCE_CCDS, *CORNERS],
         "with_catalogue": True,
         "with_guiders": True,
         "blocks": [{"kind": "flat", "n": 1, "physical_filter": "i_39"}, SKY | {"physical_filter": "i_39"}],
@@ -66,9 +69,12 @@ def read_messages() -> Messages:
     return Messages.model_validate_json(PATH.read_text())
 
 
-def simulate(camera: str, folder: Path) -> None:
-    """Write a camera's raws, and a quick look that uses a reference catalogue, as the summit's does."""
-    definition = {"name": "LSSTCam", "base": "LSSTCam", "only": ["R22_S11", "R22_S10", "R00_SG0", *CORNERS]}
+def simulate(plan: dict[str, Any], folder: Path) -> dict[str, str]:
+    """Write the raws of a plan, and a quick look that uses a reference catalogue, as the summit's does.
+
+    Returns the environment of the roles.
+    """
+    definition = {"name": "LSSTCam", "base": "LSSTCam", "only": [*SCIENCE_CCDS, "R00_SG0", *CORNERS]}
     (folder / "cameras").mkdir()
     (folder / "cameras/LSSTCam.yaml").write_text(json.dumps(definition))
 
@@ -76,15 +82,13 @@ def simulate(camera: str, folder: Path) -> None:
     steps = [{"payload": "isr"}, quality]
     quick_look = {"name": "quicklook", "version": "1", "description": "With zero points.", "steps": steps}
     (folder / "pipelines").mkdir()
-    if PLANS[camera].get("with_catalogue"):
+    if plan.get("with_catalogue"):
         (folder / "pipelines/quicklook.yaml").write_text(json.dumps({"pipelines": [quick_look]}))
 
-    plan = PLANS[camera] | {"day_obs": 20260713, "stars_per_detector": 2000}
-    if camera == "LSSTCam":
-        plan["detectors"] = definition["only"][:2] + CORNERS
-    (folder / "plan.yaml").write_text(json.dumps(plan))
+    (folder / "plan.yaml").write_text(json.dumps(plan | {"day_obs": 20260713, "stars_per_detector": 2000}))
     done = run_rapid("replay", "simulate", "plan.yaml", "--out", "night", cwd=folder, timeout=TIMEOUT_S)
     assert done.returncode == 0, done.stderr
+    return {"RAPID_CAMERA_PATH": str(folder / "cameras"), "RAPID_PIPELINE_PATH": str(folder / "pipelines")}
 
 
 def read_batches(job_queue: JobQueue) -> dict[str, RecordedBatch]:
@@ -134,12 +138,9 @@ def record() -> Messages:
     """Record the messages of both cameras."""
     recorded = {}
     for camera in PLANS:
-        with tempfile.TemporaryDirectory() as name, chdir(name):
-            folder = Path(name)
-            paths = {"RAPID_CAMERA_PATH": str(folder / "cameras"), "RAPID_PIPELINE_PATH": str(folder / "pipelines")}
-            with mock.patch.dict(os.environ, paths):
-                simulate(camera, folder)
-                recorded[camera] = record_camera(camera, folder)
+        with tempfile.TemporaryDirectory() as name, chdir(name), mock.patch.dict(os.environ):
+            os.environ.update(simulate(PLANS[camera], Path(name)))
+            recorded[camera] = record_camera(camera, Path(name))
     batches = recorded["LSSTCam"]["batches"] | recorded["LATISS"]["batches"]
     return Messages(batches=batches, request=recorded["LSSTCam"]["request"])
 

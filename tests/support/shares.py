@@ -1,6 +1,7 @@
 """Divide the files of the long tests into shares of equal cost, of which continuous integration runs one.
 
-The share `COMMON` runs every time. It has the cheap files, the recorded nights, and all files without a measured cost.
+The share `COMMON` runs every time. It has the cheap files, the recorded nights, the storage plan, and all files
+without a measured cost.
 """
 
 import csv
@@ -23,6 +24,7 @@ MAX_CHEAP_CORE_S = 1.5
 """Maximum mean CPU time of a test in a cheap file. Such files have most of the tests, but a small part of the cost."""
 
 RECORDED_NIGHTS = "tests/system/replay/test_nights.py"
+STORAGE_PLAN = "tests/system/test_storage_plan.py"
 GIT_TIMEOUT_S = 30
 
 
@@ -47,7 +49,7 @@ def read_costs(path: Path) -> list[FileCost]:
 
 def assign_shares(costs: Iterable[FileCost]) -> dict[str, str]:
     """Return the share of each costly file by its name. All other files belong to `COMMON`."""
-    costly = [cost for cost in costs if not cost.is_cheap and cost.name != RECORDED_NIGHTS]
+    costly = [cost for cost in costs if not cost.is_cheap and cost.name not in {RECORDED_NIGHTS, STORAGE_PLAN}]
     totals_s = dict.fromkeys(NUMBERED_SHARES, 0.0)
 
     shares = {}

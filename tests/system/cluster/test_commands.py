@@ -2,6 +2,7 @@
 
 import json
 import re
+from contextlib import closing
 
 import pytest
 import yaml
@@ -9,7 +10,12 @@ from typer.testing import CliRunner
 
 from rapid.cli.cluster import cluster_app
 from rapid.errors import RapidError
+from rapid.stores.products.naming import detector_key
+from rapid.stores.products.store import open_products
+from rapid.stores.results.store import open_results
+from rapid.stores.retention.ledger import RecordingStore
 from tests.support.paths import ROOT
+from tests.support.records import make_result, make_summary
 
 
 def plan(*arguments: str) -> tuple[int, str]:
@@ -44,6 +50,31 @@ def test_a_plan_names_pods_cores_memory_latencies_and_the_loss_of_a_node():
     assert status == 0
     for label in ("pods ", "2 head", "cores ", "memory ", "nodes ", "redis ", "p50", "p90", "p99", "node lost"):
         assert label in output
+
+
+def test_the_storage_follows_the_visits_the_pattern_and_the_pipelines():
+    def plan_night(*arguments):
+        return json.loads(plan("--camera", "LSSTCam", "--workers", "27", "--json", *arguments)[1])["night"]
+
+    night = plan_night("--visits", "1000")
+    assert plan_night("--cadence", "72") == plan_night("--visits", "500")
+    assert plan_night("--visits", "500")["products_gb"] == pytest.approx(night["products_gb"] / 2)
+    assert plan_night("--visits", "1000", "--pattern", "R22")["results_gb"] < night["results_gb"] / 2
+    assert plan_night("--visits", "1000", "--pipeline", "single_frame")["results_gb"] > night["results_gb"]
+
+
+def test_the_storage_of_a_sites_pipeline_comes_from_its_results(tmp_path):
+    url = str(tmp_path / "results.sqlite")
+    with closing(open_results(url)) as results:
+        result = make_result(1, 0, camera="LATISS", pipeline="own", metrics={"note": "x" * 10**6}, timings={"cpu_s": 1})
+        result.products["stars"] = detector_key(result, kind="stars", extension="json")
+        RecordingStore(open_products(str(tmp_path)), results.engine).put(result.products["stars"], bytes(10**7))
+        results.put_result(result)
+        results.put_summary(make_summary(1, camera="LATISS", pipeline="own"))
+
+    night = json.loads(plan("--camera", "LATISS", "--pipeline", "own", "--costs-from", url, "--json")[1])["night"]
+    assert night["results_gb"] / night["visits"] == pytest.approx(0.001, rel=0.1)
+    assert night["products_gb"] / night["visits"] == pytest.approx(0.01, rel=0.15)
 
 
 def test_the_plan_of_a_camera_with_corner_sensors_includes_its_wavefronts():
