@@ -85,5 +85,5 @@ def _find_peaks(smooth: NDArray[np.float32], top: int, contrast: float) -> NDArr
     is_peak = (band == cv2.dilate(band, np.ones((side_px, side_px), np.uint8))) & (excess > contrast / 2)
     # The median filter gives a peak a flat top, of which one pixel is kept.
     tops = cv2.dilate(is_peak.astype(np.uint8), np.ones((3, 3), np.uint8))
-    centres = np.rint(cv2.connectedComponentsWithStats(tops)[3][1:] + (0, first_row)).astype(np.intp)
+    centres = np.rint(cv2.connectedComponentsWithStats(tops)[3][1:] + np.array([0, first_row])).astype(np.intp)
     return centres[(top <= centres[:, 1]) & (centres[:, 1] < top + N_BAND_ROWS)]
