@@ -311,6 +311,6 @@ class Payload(Protocol):
 
     def __init__(self, config: Any) -> None: ...
 
-    def run(self, frame: Frame) -> None:
-        """Process the frame in place."""
+    def run(self, frame: Frame) -> Mapping[str, Any] | None:
+        """Process the frame in place. A returned dictionary is added to its metrics."""
         ...

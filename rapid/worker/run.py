@@ -7,9 +7,7 @@ A run has three steps: prepare the frame, run the payloads, and describe the res
 """
 
 import hashlib
-import math
 import socket
-import sys
 import time
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -27,10 +25,11 @@ from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.formats import choose_format
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import parse_raw_name
+from rapid.definitions.metric_values import convert_metrics
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import choose_pipeline
 from rapid.errors import MisnamedRawError, NotFoundError, RapidError, Retry
-from rapid.stores.results.models import DetectorResult, Provenance, Scalar
+from rapid.stores.results.models import DetectorResult, Provenance
 from rapid.worker.registry import make_payloads, resolved_hash
 from rapid.worker.resource_usage import ResourceUsage, read_memory_mb, reset_peak_memory
 
@@ -103,19 +102,6 @@ class PipelineRun:
     info: ExposureInfo
 
 
-def _to_json_scalar(value: Any) -> Scalar:
-    """Return a JSON-safe scalar: numpy's numbers become Python's; masked and non-finite ones become None."""
-    if type(value) is float:  # nearly all are
-        return value if math.isfinite(value) else None
-    if hasattr(value, "item"):
-        value = None if getattr(value, "mask", False) else value.item()
-    if isinstance(value, int | float) and not abs(value) <= sys.float_info.max:
-        return None
-    if value is None or isinstance(value, bool | int | float | str):
-        return value
-    return str(value)
-
-
 def _check_identity(raw: RawInput, info: ExposureInfo) -> None:
     """Refuse a raw whose header is that of another exposure or detector than its job, so that no result is mixed up."""
     if raw.exposure_id in {None, info.exposure_id} and raw.detector in {None, info.detector}:
@@ -165,7 +151,9 @@ def run_payloads(frame: Frame, payloads: Sequence[Payload], *, needs_variance: b
         previous_blocks = frame.blocks
         frame.needs_variance = needs_variance or payload is not payloads[-1]
 
-        payload.run(frame)
+        returned = payload.run(frame)
+        if isinstance(returned, Mapping):
+            frame.metrics.update(returned)
 
         if frame.blocks is previous_blocks:
             frame.blocks = None  # the payload may have changed the image, so its cached binned pixels are stale
@@ -308,8 +296,8 @@ class PipelineRunner:
             exposure_time_s=info.exposure_time_s,
             begin=info.begin,
             pipeline=prepared.pipeline.name,
-            metrics={name: _to_json_scalar(value) for name, value in frame.metrics.items()},
-            amps={amp: {name: _to_json_scalar(v) for name, v in values.items()} for amp, values in frame.amps.items()},
+            metrics=convert_metrics(frame.metrics),
+            amps={amp: convert_metrics(values) for amp, values in frame.amps.items()},
             areas=frame.areas,
             calib_trials=frame.calib_trials,
             timings={name: round(value, 6) for name, value in timings.items()},

@@ -21,6 +21,7 @@ from rapid.definitions.exposure.calib_trials import CalibTrials
 from rapid.definitions.exposure.models import is_on_sky, may_be_on_sky
 from rapid.definitions.exposure.purpose import Series, find_purpose, find_series
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.definitions.metric_values import Scalar as Scalar
 from rapid.definitions.pipeline.records import JobKindMixin
 from rapid.definitions.pipeline_kinds import PipelineKind
 from rapid.documents import Model, NoExtraFieldsModel
@@ -40,8 +41,6 @@ __all__ = [
     "QuarantineRecord",
     "SummaryProvenance",
 ]
-
-Scalar = float | int | str | bool | None
 
 IMPORTED_PIPELINE = "imported"
 """What measurements that were imported without pixels have in place of a pipeline's name."""
