@@ -1,5 +1,7 @@
 """Measure what does not belong into a master: light in a dark, and stars in a flat."""
 
+from typing import Any
+
 import cv2
 import numpy as np
 from numpy.typing import NDArray
@@ -75,7 +77,7 @@ def count_stars(flat: NDArray[np.float32], *, is_colour: bool) -> int:
     return int(np.count_nonzero(is_star))
 
 
-def _find_peaks(smooth: NDArray[np.float32], top: int, contrast: float) -> NDArray[np.intp]:
+def _find_peaks(smooth: NDArray[Any], top: int, contrast: float) -> NDArray[np.intp]:
     """Return x and y of the local maxima in the `N_BAND_ROWS` rows from ``top`` on, of shape (n, 2)."""
     side_px = 2 * STAR_RING_RADII_PX[0] + 1
     first_row = max(top - 2 * side_px, 0)
@@ -85,5 +87,6 @@ def _find_peaks(smooth: NDArray[np.float32], top: int, contrast: float) -> NDArr
     is_peak = (band == cv2.dilate(band, np.ones((side_px, side_px), np.uint8))) & (excess > contrast / 2)
     # The median filter gives a peak a flat top, of which one pixel is kept.
     tops = cv2.dilate(is_peak.astype(np.uint8), np.ones((3, 3), np.uint8))
-    centres = np.rint(cv2.connectedComponentsWithStats(tops)[3][1:] + np.array([0, first_row])).astype(np.intp)
-    return centres[(top <= centres[:, 1]) & (centres[:, 1] < top + N_BAND_ROWS)]
+    centroids = cv2.connectedComponentsWithStats(tops)[3][1:] + np.array([0, first_row])
+    centres: NDArray[np.intp] = np.rint(centroids).astype(np.intp)
+    return np.compress((top <= centres[:, 1]) & (centres[:, 1] < top + N_BAND_ROWS), centres, axis=0)
