@@ -80,6 +80,16 @@ class Retry(StrEnum):
     """Nothing was lost; no action is needed."""
 
 
+class Store(StrEnum):
+    """The stores that the work needs. An error names the one that has failed in its detail ``store``."""
+
+    REDIS = "board"
+    RESULTS = "results store"
+    RAWS = "raws"
+    PRODUCTS = "products store"
+    CALIBS = "calibs"
+
+
 class RapidError(Exception):
     """Base class of all errors that Rapid Analysis raises deliberately.
 

@@ -70,6 +70,7 @@ def install_servers() -> None:
         "chromium-headless-shell fonts-dejavu-core": shutil.which("chromium-headless-shell"),
         "influxdb": shutil.which("influxd"),
         "prometheus-alertmanager": shutil.which("prometheus-alertmanager"),
+        "prometheus": shutil.which("promtool"),
         "faketime": shutil.which("faketime"),
         "astrometry.net astrometry-data-tycho2-10-19": shutil.which("solve-field"),
         "indi-bin iproute2 curl jq": all(map(shutil.which, ("indiserver", "ip", "curl", "jq"))),

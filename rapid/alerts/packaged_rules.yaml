@@ -164,9 +164,43 @@
   severity: serious
   message: "The last {value} science exposures could not be graded. {detail}"
 
+- name: stuck_jobs
+  description: >-
+    It fires when a job has lacked a raw, a store, disk space or a worker for a minute, or when new raws have another
+    number of amplifiers.
+  group: stoppage
+  system: n_stuck_jobs
+  when: {min: 1}
+  severity: serious
+  message: "{detail}"
+
+- name: stopped_work
+  description: It fires when raws cannot be listed or enqueued, or summaries cannot be made, for 45 seconds.
+  group: stoppage
+  system: n_stopped_stages
+  when: {min: 1}
+  severity: critical
+  message: "{detail}"
+
+- name: system_down
+  description: >-
+    It fires when Redis or the results store has failed for 45 seconds, or no head has run for that long. The publisher
+    sends it without any store, so the display does not list it. Its pages name the problem in a banner.
+  system: n_system_faults
+  when: {min: 1}
+  severity: critical
+  message: "{detail}"
+
+- name: failing_service
+  description: It fires when a destination, a receiver of alerts or a plugin has failed for a minute.
+  system: n_failing_services
+  when: {min: 1}
+  message: "{detail}"
+
 - name: no_worker
   description: >-
     It fires when no worker has run for a minute. Under `rapid up`, the first worker may take ten minutes to start.
+  group: stoppage
   system: n_workers
   when: {max: 0}
   for_s: 60  # a worker is normally replaced sooner
@@ -176,6 +210,7 @@
 
 - name: no_gather
   description: It fires when an exposure summary is 90 s overdue, because no gather process has made it.
+  group: stoppage
   system: n_overdue_summaries
   when: {min: 1}
   for_s: 30  # the overdue summaries have already waited a minute
@@ -192,14 +227,6 @@
   severity: critical
   message: "The last {value} files cannot be read ({detail})."
   action: Check the camera's readout and the disk of its raws.
-
-- name: stuck_jobs
-  description: >-
-    It fires when a job has lacked a raw, a store or disk space for 90 seconds, or when new raws have another number of amplifiers.
-  system: n_stuck_jobs
-  when: {min: 1}
-  message: "Processing is stuck (jobs: {value}). {detail}."
-  action: Remove that cause. Jobs that are waiting then go on by themselves.
 
 - name: full_disk
   description: It fires when a disk has only 2 % free.
@@ -245,8 +272,7 @@
   system: n_stuck_nights
   when: {min: 1}
   for_s: 60  # a pass that met a short outage is repeated within this time
-  message: "Grades cannot be renewed (nights: {value}). {detail}."
-  action: Live verdicts go on. Call support before you use the reports or keepers of these nights.
+  message: "{detail}"
 
 - name: rules_without_data
   description: It fires when a rule has been unable to get its data from telemetry or Kafka for two minutes.

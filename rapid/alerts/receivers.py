@@ -18,6 +18,7 @@ from pydantic import (
     PrivateAttr,
     SecretStr,
     ValidationInfo,
+    create_model,
     field_validator,
 )
 
@@ -25,6 +26,7 @@ from rapid.alerts.messages import Message, ReportMessage
 from rapid.base.runtime.plugins import ALERT_CHANNELS, list_entry_points, load_entry
 from rapid.base.text.known_names import find_misspelled
 from rapid.documents import FrozenModel
+from rapid.errors import ConfigurationError, StoreError
 from rapid.redaction import describe_server, list_url_secrets, remember_setting
 from rapid.stores.alerts.models import Alert, Severity
 
@@ -202,6 +204,17 @@ def channel_names() -> list[str]:
     return sorted({*BUILT_IN_CHANNELS, *list_entry_points(ALERT_CHANNELS)})
 
 
+def _make_unusable_channel(kind: str, reason: str) -> type[Receiver]:
+    """Return a channel that takes the place of one that cannot be imported. Its messages wait."""
+
+    class UnusableChannel(Receiver):
+        def send(self, message: Message) -> None:  # noqa: ARG002 - it sends nothing
+            raise StoreError(reason)
+
+    address_field: dict[str, Any] = {kind: (str, Field(repr=False))}
+    return create_model("UnusableChannel", __base__=UnusableChannel, **address_field)
+
+
 def read_receiver(entry: Any) -> Receiver:
     """Return the receiver that an entry of the site's alerts file describes; raises `ValueError` if it is not valid."""
     if isinstance(entry, Receiver):
@@ -220,11 +233,11 @@ def read_receiver(entry: Any) -> Receiver:
             + (f"; did you mean {suggestion}?" if suggestion else "")
         )
     kind = named_channels[0]
-    channel = (
-        load_entry(ALERT_CHANNELS, kind)
-        if kind in list_entry_points(ALERT_CHANNELS)
-        else resolve_name(BUILT_IN_CHANNELS[kind])
-    )
+    try:
+        is_plugin = kind in list_entry_points(ALERT_CHANNELS)
+        channel = load_entry(ALERT_CHANNELS, kind) if is_plugin else resolve_name(BUILT_IN_CHANNELS[kind])
+    except ConfigurationError as error:  # The other receivers must still get their alerts.
+        channel, fields = _make_unusable_channel(kind, error.message), {kind: str(fields[kind])}
     if not (isinstance(channel, type) and issubclass(channel, Receiver) and kind in channel.model_fields):
         raise ValueError(f"the channel {kind} must be a subclass of {__name__}.Receiver with a field `{kind}`")
     if not all(str(key).isidentifier() for key in fields):  # such a key may be an address or a token

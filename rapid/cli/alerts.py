@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from rapid.base.runtime.progress import Stage, StageReport
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.plain_text import one_line
-from rapid.board.dispatch.unavailable_stores import report_unavailable_stores
+from rapid.board.health.findings import MIN_FAILING_S
+from rapid.board.health.reports import put_reports
 from rapid.cli.options import AsJson, CameraName, DataFolderOption, RedisUrlOption, parse_path, read_day
 from rapid.cli.output import print_json, print_list, print_result
 from rapid.cli.shared_options import CommandGroup
@@ -290,9 +292,10 @@ def _report_test(settings: RoleSettings, failures: dict[str, str]) -> None:
     """Tell the running system, if there is one, which receivers have failed a test. This replaces the last report."""
     if "redis_url" not in settings.model_fields_set:
         return
+    reports = [StageReport(Stage.DELIVERY, MIN_FAILING_S, name, reason) for name, reason in failures.items()]
     try:
         with open_job_queue(settings.camera, settings.redis_url, settings.data) as job_queue:
-            job_queue.execute(report_unavailable_stores, "rapid alerts test", failures, ttl_s=FAILED_TEST_NOTICE_S)
+            job_queue.execute(put_reports, "rapid alerts test", reports, ttl_s=FAILED_TEST_NOTICE_S)
     except RapidError as error:
         print(f"The display does not know the result of this test: {one_line(error.message)}")
         return

@@ -3,6 +3,7 @@
 import time
 from dataclasses import asdict
 from functools import lru_cache
+from itertools import compress
 from typing import Annotated, Any
 
 import typer
@@ -169,29 +170,32 @@ def _format_queues_and_workers(status: Any) -> list[str]:
     return lines
 
 
-def _find_causes_of_delay(job_queue: Any) -> list[str]:
-    """Return what delays verdicts: unreachable stores, a missing head, waiting jobs, quarantined raws."""
-    from rapid.board.dispatch.unavailable_stores import read_unavailable_stores
-    from rapid.board.dispatch.waiting import (
-        MAX_ERRORS_SHOWN,
-        NO_GATHER,
-        NO_HEAD,
-        count_overdue_summaries,
-        explain_waiting_jobs,
-        list_newly_quarantined,
-    )
+def _describe_findings(job_queue: Any, due: dict[int, str | None]) -> list[str]:
+    """Return the findings, and any further reason why jobs wait. ``due`` has the error of each due night."""
+    from rapid.base.runtime.progress import Stage, StageReport
+    from rapid.board.dispatch.waiting import explain_waiting_jobs
+    from rapid.board.health.findings import FindingKind, describe_due_night
+    from rapid.board.health.reader import read_findings
+
+    nights = [StageReport(Stage.SETTLING, 0.0, error=describe_due_night(day, why)) for day, why in due.items() if why]
+    camera_note = f" This is the job queue of {job_queue.instrument}; use --camera to select another camera."
+    lines = [
+        one_line(finding.text) + camera_note * (finding.kind is FindingKind.NO_HEAD)
+        for finding in read_findings(job_queue, nights)
+    ]
+    reasons = job_queue.execute(explain_waiting_jobs, job_queue.status(), only_faults=True)
+    is_new = [not any(reason.split("error: ")[-1].rstrip(".") in line for line in lines) for reason in reasons]
+    return lines + [f"jobs wait: {reason}" for reason in compress(reasons, is_new)]
+
+
+def _find_causes_of_delay(job_queue: Any, due: dict[int, str | None]) -> list[str]:
+    """Return what holds up the work: the findings, failed jobs and quarantined raws."""
+    from rapid.board.dispatch.waiting import MAX_ERRORS_SHOWN, list_newly_quarantined
     from rapid.definitions.exposure.detector_files import split_uri
     from rapid.errors import WrongCameraError
 
     status = job_queue.status()
-    lines = [f"{store.name} not reachable: {store.text}" for store in job_queue.execute(read_unavailable_stores)]
-    lines += (
-        []
-        if status.leader
-        else [f"{NO_HEAD}. This is the job queue of {job_queue.instrument}; use --camera to select another camera"]
-    )
-    lines += [NO_GATHER] if job_queue.execute(count_overdue_summaries, status) else []
-    lines += [f"jobs wait: {reason}" for reason in job_queue.execute(explain_waiting_jobs, status)]
+    lines = _describe_findings(job_queue, due)
     if status.dead_letters:
         lines.append(f"failed jobs: {status.dead_letters}; `rapid jobs failed` lists them")
         lines += [f"the last one failed with: {letter.error.get('message')}" for letter in job_queue.dead_letters(1)]
@@ -280,15 +284,15 @@ def status(
             disks = read_disks(time.monotonic() // DISK_REFRESH_S)
             alerts = read_alerts(time.monotonic() // REFRESH_S)  # events can arrive many times per second
             without_alert = [disk for disk in disks if not any(f"{disk.folder} will" in line for line in alerts or ())]
+            due = read_due(time.monotonic() // REFRESH_S)
+            causes = _find_causes_of_delay(job_queue, due)
             problems = [
-                *_find_causes_of_delay(job_queue),
+                *(cause for cause in causes if not any(cause in line for line in alerts or ())),
                 *(disk.describe() for disk in without_alert if disk.is_nearly_full),
             ]
             newest_exposure, recent = read_newest()
             if alerts and (verdict := newest_exposure.get("verdict")):
                 alerts = [line.replace(one_line(verdict["text"]), "see its verdict above.") for line in alerts]
-            due = read_due(time.monotonic() // REFRESH_S)
-            problems += [f"the grades of {day} cannot be renewed: {one_line(why)}" for day, why in due.items() if why]
             sections = [
                 _format_newest_exposure(newest_exposure, camera, recent),
                 _format_problems_and_alerts(problems, alerts),
@@ -305,7 +309,7 @@ def status(
                     "newest": newest_exposure,
                     "last_hour": recent.last_hour,
                     "due_nights": list(read_due(0.0)),
-                    "obstacles": _find_causes_of_delay(job_queue),
+                    "obstacles": _find_causes_of_delay(job_queue, read_due(0.0)),
                 }
                 print_json({**dict(job_queue.status()), **details, "disks": [asdict(disk) for disk in read_disks(0.0)]})
             else:

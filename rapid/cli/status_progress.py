@@ -7,7 +7,8 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 
 from rapid.board.dispatch.commands import MAX_RECENT
-from rapid.board.dispatch.waiting import NO_GATHER, NO_HEAD, count_overdue_summaries, explain_waiting_jobs
+from rapid.board.dispatch.waiting import explain_waiting_jobs
+from rapid.board.health.reader import read_findings
 from rapid.board.requests.models import PROMPT
 from rapid.cli.exposure_names import resolve_exposures
 from rapid.cli.night_settling import apply_hindsight
@@ -98,8 +99,7 @@ def _describe_exposure(exposure_id: int, stores: Stores) -> Iterator[str]:
                 statuses_by_pipeline[batch_key.pipeline] = batch.detectors
         status = stores.job_queue.status()
         delay_reasons = [f"jobs wait: {reason}" for reason in stores.job_queue.execute(explain_waiting_jobs, status)]
-        delay_reasons += [] if status.leader else [NO_HEAD]
-        delay_reasons += [NO_GATHER] if stores.job_queue.execute(count_overdue_summaries, status) else []
+        delay_reasons += [finding.text for finding in read_findings(stores.job_queue) if finding.kind.stops_verdicts]
     for pipeline, detectors in statuses_by_pipeline.items():
         yield f"Exposure {exposure_id} (pipeline {pipeline}). CCDs: {_count_states(detectors)}"
     if not statuses_by_pipeline:

@@ -156,6 +156,7 @@ class BackendHealth(NoExtraFieldsModel):
     is_up: bool
     since: datetime = Field(description="Time of the last change, UTC.")
     reason: str | None = None
+    message: str | None = Field(default=None, description="What this stops, and what to do.")
 
 
 class LastImage(NoExtraFieldsModel):

@@ -12,6 +12,7 @@ from pathlib import Path
 import structlog
 
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.progress import Progress, Stage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set, wait_for_first
 from rapid.board.dispatch.board import AsyncJobQueue
@@ -25,10 +26,12 @@ from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import is_waiting_for_raws
 from rapid.gather.early_results import decode_arriving_results
 from rapid.gather.metrics import GatherMetrics
+from rapid.gather.plugin_steps import PluginStep
 from rapid.gather.settling.background import BackgroundSettler
 from rapid.gather.settling.settler import Settler
 from rapid.gather.summary_maker import SummaryMaker, SummaryStep
 from rapid.gather.sweep import SWEEP_POINTS_PRODUCT, add_donut_pair, add_focus_sweep
+from rapid.gather.visit_pipeline import find_fit_time_limit_s
 from rapid.gather.wavefront import find_later_partners
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
@@ -38,6 +41,12 @@ log = structlog.get_logger()
 
 MAX_PARALLEL_GATHERS = 4
 """Maximum number of concurrent gather jobs. Mosaics are drawn one at a time, but a slow step delays no other job."""
+
+USUAL_SUMMARY_S, FIRST_SUMMARY_S = 30.0, 300.0
+"""Times that a summary may take besides its fits. The first one may compile kernels."""
+
+MAX_FAILURE_GAP_S = 900.0
+"""Longest time between two failed summaries that count as one stoppage, which allows for long exposures."""
 
 CLAIM_TIMEOUT_S = 60.0
 SETTLING_STOP_TIMEOUT_S = 2.0
@@ -99,13 +108,18 @@ class Gatherer:
         self._on_summary = on_summary
         self._lease_ms = lease_ms
         self._requirements = requirements
+        self._attempts = Progress(Stage.SUMMARIES)
+        # Failures count together, because a summary is given up after a few, and other processes retry it too.
+        self._failures = Progress(Stage.SUMMARIES, silence_s=MAX_FAILURE_GAP_S)
+        self._has_made_summary = False
+        self._plugin_time_s = sum(step.time_limit_s for step in steps if isinstance(step, PluginStep))
 
     async def run(self, stop: asyncio.Event) -> None:
         """Gather until ``stop`` is set, then finish the current gathers."""
         structlog.contextvars.bind_contextvars(role="gather", gatherer_id=self._id)
         log.info("gather ready")
         running: set[asyncio.Task[None]] = set()
-        outage = Outage("cannot poll for gather jobs", stop=stop)
+        outage = Outage("cannot poll for gather jobs", stop=stop, stage=Stage.SUMMARIES)
         camera = load_camera(self._job_queue.instrument)
         settler = Settler(self._summary_maker.recent_results, self._products, camera, requirements=self._requirements)
         settling = asyncio.create_task(BackgroundSettler(settler, running, self._announce_revision).run(stop))
@@ -132,6 +146,7 @@ class Gatherer:
 
     async def _run_gather_job(self, gather_job: GatherJob) -> None:
         renewal = asyncio.create_task(self._keep_lease(gather_job))
+        self._attempts.begin(renewal, allowed_s=self._find_allowed_s(gather_job))
         try:
             base_pipeline = base_pipeline_name(gather_job.batch.pipeline)
             if base_pipeline is not None:
@@ -141,6 +156,8 @@ class Gatherer:
             await self._job_queue.complete_gather(
                 gather_job, make_event_data(summary), awaits_raws=is_waiting_for_raws(summary)
             )
+            self._failures.succeed()
+            self._has_made_summary = True
             mosaics_ms = 0
             if summary.is_mosaic_pending:
                 await cancel(renewal)
@@ -169,16 +186,24 @@ class Gatherer:
             self._metrics.leases_lost.inc()
             log.warning("lease lost; another process took over the gather", batch=gather_job.batch.id)
         except StoreError as error:
+            self._failures.fail(error)
             log.warning("summary delayed: a store is unavailable", batch=gather_job.batch.id, error=error.message)
             with contextlib.suppress(RapidError):
                 await self._job_queue.fail_gather(gather_job, max_failures=3 if error.retry is Retry.NEVER else 0)
         except Exception as error:
             self._metrics.failures.labels(pipeline=gather_job.batch.pipeline).inc()
+            self._failures.fail(error)
             log.exception("gather failed", batch=gather_job.batch.id, error=str(error))
             with contextlib.suppress(RapidError):
                 await self._job_queue.fail_gather(gather_job)
         finally:
+            self._attempts.succeed(renewal)
             await cancel(renewal)
+
+    def _find_allowed_s(self, gather_job: GatherJob) -> float:
+        """Return the time that a gather job may take before it counts as waiting."""
+        allowed_s = USUAL_SUMMARY_S if self._has_made_summary else FIRST_SUMMARY_S
+        return allowed_s + self._plugin_time_s + find_fit_time_limit_s(gather_job.batch.pipeline)
 
     async def _add_mosaics(self, summary: ExposureSummary, batch: BatchKey) -> None:
         """Draw and announce the mosaics of a published summary. After a failure, the plot process tries again."""

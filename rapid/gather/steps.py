@@ -3,8 +3,9 @@
 from pathlib import Path
 
 from rapid.gather.guiders import add_guider_metrics
+from rapid.gather.plugin_steps import load_plugin_steps
 from rapid.gather.seeing_monitor import SeeingMonitor
-from rapid.gather.summary_maker import SummaryStep, load_plugin_steps
+from rapid.gather.summary_maker import SummaryStep
 from rapid.gather.sweep import add_donut_pair, add_focus_sweep
 from rapid.gather.verification import VerificationStep
 from rapid.gather.visit_pipeline import VisitPipelineStep

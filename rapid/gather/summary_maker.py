@@ -14,7 +14,7 @@ from payloads.array_pool import ArrayPool
 from payloads.focal_plane.field import field_metrics
 from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
 from payloads.measured import FAILURE_PREFIX
-from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points, load_entry
+from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
 from rapid.board.dispatch.models import GatherJob
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
@@ -229,22 +229,3 @@ def _add_provenance(summary: ExposureSummary, detector_results: Iterable[Detecto
         software_version=rapid.__version__,
         host=socket.gethostname(),
     )
-
-
-def load_plugin_steps() -> tuple[Callable[[ExposureSummary, ResultsStore, ProductsStore], None], ...]:
-    """Return the steps that installed packages register, in the order of their names.
-
-    A step that cannot be imported is logged and skipped, so that summaries are still made.
-    """
-    steps = []
-    for name in list_entry_points(GATHER_STEPS):
-        try:
-            step = load_entry(GATHER_STEPS, name)
-        except RapidError as error:
-            log.error("gather step skipped", step=name, error=error.message)
-            continue
-        if callable(step):
-            steps.append(step)
-        else:
-            log.error("gather step skipped", step=name, error="the entry point is not callable")
-    return tuple(steps)

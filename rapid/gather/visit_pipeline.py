@@ -106,6 +106,15 @@ class VisitPipelineStep:
         await asyncio.gather(self._main_queue.process.end(), self._supplement_queue.process.end())
 
 
+def find_fit_time_limit_s(pipeline_name: str) -> float:
+    """Return the time for which the gather may fit a whole visit or a wavefront; 0 for a pipeline without such a fit."""
+    pipeline = default_pipeline_registry().get(pipeline_name)
+    if pipeline is None:
+        return 0.0
+    has_fit = is_wavefront_pipeline(pipeline.name) or any(step.config.get("visit_pipeline") for step in pipeline.steps)
+    return pipeline.time_limit_s if has_fit else 0.0
+
+
 def _list_job_keys(summary: ExposureSummary, results: ResultsStore) -> dict[int, list[dict[str, str]]]:
     """Return the products of each job, for the exposure and for the earlier ones that may belong to its group or pair."""
     n_exposures = max(summary.metadata.group_index or 1, 2)

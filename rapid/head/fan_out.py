@@ -13,6 +13,7 @@ from typing import Any
 import structlog
 
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.progress import Progress, Stage
 from rapid.board.dispatch.models import BatchKey, BatchSpec, PostReceipt
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
@@ -110,6 +111,7 @@ class FanOut:
         """Enqueue arrivals until cancelled."""
         await self._quarantine.load()
         outage = Outage("exposures cannot be enqueued", longest_s=MAX_BACKOFF_S)
+        progress = Progress(Stage.ENQUEUING)
         while True:
             if not self._waiting_exposures and not self._unreadable_raws:
                 for arrival in await arrivals.read_burst(self._batch_wait_s):
@@ -117,7 +119,8 @@ class FanOut:
             while not arrivals.pending.empty() and self._n_waiting_raws < MAX_WAITING_RAWS:
                 await self._add_arrival(arrivals.pending.get_nowait())
             async with outage:
-                await self._enqueue_next()
+                with progress.attempt():
+                    await self._enqueue_next()
 
     async def _enqueue_next(self) -> None:
         """Enqueue the newest waiting exposure, or else quarantine a raw. After an error, the item stays queued."""

@@ -13,6 +13,7 @@ from datetime import UTC, datetime
 import structlog
 
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.progress import Stage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set
 from rapid.board.control.store import AsyncControlStore
@@ -102,7 +103,7 @@ class Head:
         """Act as the leader or stand by, until ``stop`` is set."""
         structlog.contextvars.bind_contextvars(role="head", head_id=self._id)
         stopped = asyncio.create_task(stop.wait())
-        outage = Outage("the head cannot lead", stop=stop, longest_s=MAX_BACKOFF_S)
+        outage = Outage("the head cannot lead", stop=stop, longest_s=MAX_BACKOFF_S, stage=Stage.ENQUEUING)
         try:
             while not stop.is_set():
                 async with outage:
@@ -150,8 +151,11 @@ class Head:
                     # An unavailable store and a lost election are expected, and need no traceback.
                     exc_info = None if isinstance(error, StoreError | RefusedError) else error
                     log.error("part of the head ended", part=name, error=str(error), exc_info=exc_info)
-            if failed := [name for name, error in errors.items() if error is not None]:
-                raise StoreError(f"ended with an error: {', '.join(failed)}")
+            for name, error in errors.items():
+                if isinstance(error, StoreError):
+                    raise error
+                if error is not None:
+                    raise StoreError(f"the head's task '{name}' ended with {type(error).__name__}: {error}")
         except RefusedError as error:  # the leadership was lost during the preparation
             raise StoreError(error.message) from error
         finally:

@@ -18,6 +18,7 @@ import structlog
 
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.progress import Stage
 from rapid.base.runtime.tasks import cancel, wait_for_first
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
@@ -172,7 +173,7 @@ class Ingester:
 
     async def _run_forever(self, task: Callable[[], Awaitable[None]]) -> None:
         """Run an endless task; restart it after an outage of a store."""
-        outage = Outage("ingest paused: a store is unavailable")
+        outage = Outage("ingest paused: a store is unavailable", stage=Stage.LISTING)
         while True:
             async with outage:
                 await task()

@@ -28,8 +28,8 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.errors import RapidError, StoreError
-from rapid.publish.alerts.sender import AlertSender, report_failing_receivers
 from rapid.publish.destinations import RowSink
+from rapid.publish.failing_destinations import report_failures
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
 from rapid.publish.rubintv.cluster_status import ClusterView, decide_streams, put_streams
@@ -213,9 +213,7 @@ class Publisher:
         if self._outbox is not None:
             self._outbox.wake()
         leader_tasks = [self._follow_events(), self._make_reports(), self._write_status(), self._recheck_bucket()]
-        leader_tasks.append(self._wake_sinks())
-        senders = [sink for sink in self._sinks if isinstance(sink, AlertSender)]
-        leader_tasks += [report_failing_receivers(self._job_queue, self._name, senders)] if senders else []
+        leader_tasks += [self._wake_sinks(), report_failures([*filter(None, [self._outbox]), *self._sinks])]
         return leader_tasks + [sink.catch_up() for sink in self._sinks]
 
     async def _recheck_bucket(self) -> None:

@@ -2,17 +2,19 @@
 
 import os
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from datetime import datetime
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from rapid.alerts.receivers import Receiver
 from rapid.alerts.rules import tolerance_rules
 from rapid.alerts.site_file import AlertFile, add_notified, load_alerts
 from rapid.config import read_table
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.duties import Duty
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.stores.alerts.store import AlertStore
@@ -22,6 +24,9 @@ from rapid.system.settings import RoleSettings
 
 if TYPE_CHECKING:
     from rapid.head.alerts.settings import AlertSettings
+    from rapid.publish.alerts.compose import AlertMessageComposer
+    from rapid.publish.alerts.outage import OutageAlerts
+    from rapid.publish.alerts.sender import AlertSender
     from rapid.publish.destinations import RowSink
     from rapid.stores.results.store import ResultsStore
 
@@ -82,15 +87,52 @@ def make_alert_senders(
     from rapid.base.runtime.served_metrics import get_served_metrics
     from rapid.publish.alerts.compose import AlertMessageComposer
     from rapid.publish.alerts.reports import EndedNights, ReportSender
-    from rapid.publish.alerts.sender import AlertSender
-    from rapid.publish.alerts.series import SeriesSender, SeriesWebhook
     from rapid.publish.metrics import PublishMetrics
     from rapid.stores.products.store import open_products
 
     store, receivers = AlertStore(results.engine), read_alerts(settings).receivers
     composer = AlertMessageComposer(display_url(settings), results, partial(open_products, settings.products))
     options: dict[str, Any] = {"camera": camera, "may_send": may_send, "metrics": get_served_metrics(PublishMetrics)}
-    senders: list[RowSink] = [
+    senders: list[RowSink] = list(_make_senders(settings, receivers, store, composer, **options))
+    for number, receiver in enumerate(receivers, 1):
+        if receiver.report:
+            products, url = partial(open_products, settings.products), display_url(settings)
+            nights = EndedNights(
+                load_camera(camera), results, products, requirements=settings.requirements, display_url=url
+            )
+            name = f"reports_{number}_{receiver.kind}"
+            senders.append(ReportSender(name, receiver, store, nights, may_send=may_send, metrics=options["metrics"]))
+    return senders
+
+
+def make_outage_alerts(settings: RoleSettings, camera: str, *, is_on_duty: Callable[[], bool]) -> "OutageAlerts":
+    """Return what notifies the receivers while no alert can be stored."""
+    from rapid.board.health.reader import HealthReader
+    from rapid.publish.alerts.compose import AlertMessageComposer
+    from rapid.publish.alerts.outage import OutageAlerts
+
+    alert_file, composer = read_alerts(settings), AlertMessageComposer(display_url(settings), links_alerts=False)
+
+    def make_senders(store: AlertStore) -> "list[AlertSender]":
+        if not settings.has_duty(Duty.ALERTS):
+            return []
+        return _make_senders(settings, alert_file.receivers, store, composer, camera=camera, may_send=lambda: True)
+
+    reader = HealthReader(settings.redis_url, camera)
+    return OutageAlerts(camera, alert_file.alerts, reader, make_senders, is_on_duty=is_on_duty)
+
+
+def _make_senders(
+    settings: RoleSettings,
+    receivers: Sequence[Receiver],
+    store: AlertStore,
+    composer: "AlertMessageComposer",
+    **options: Any,
+) -> "list[AlertSender]":
+    from rapid.publish.alerts.sender import AlertSender
+    from rapid.publish.alerts.series import SeriesSender, SeriesWebhook
+
+    senders = [
         AlertSender(
             f"alerts_{number}_{receiver.kind}",
             receiver,
@@ -102,14 +144,6 @@ def make_alert_senders(
         for number, receiver in enumerate(receivers, 1)
         if receiver.report != "only"
     ]
-    for number, receiver in enumerate(receivers, 1):
-        if receiver.report:
-            products, url = partial(open_products, settings.products), display_url(settings)
-            nights = EndedNights(
-                load_camera(camera), results, products, requirements=settings.requirements, display_url=url
-            )
-            name = f"reports_{number}_{receiver.kind}"
-            senders.append(ReportSender(name, receiver, store, nights, may_send=may_send, metrics=options["metrics"]))
     if settings.publish_webhook:
         webhook = SeriesWebhook.model_construct(webhook=settings.publish_webhook, read_summary=composer.read_summary)
         senders.append(SeriesSender("webhook", webhook, store, composer, title="alert receiver (webhook)", **options))

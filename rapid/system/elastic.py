@@ -11,7 +11,7 @@ from pathlib import Path
 import structlog
 from pydantic import TypeAdapter, ValidationError
 
-from rapid.base.http.health import HealthChecks, serve_health
+from rapid.base.http.health import HealthChecks, make_health_app, serve_app
 from rapid.base.text.known_names import find_misspelled
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
@@ -172,7 +172,8 @@ def _serve_health_in_thread(job_queue: JobQueue, port: int, host: str) -> Iterat
 
         ready = asyncio.Event()
         ready.set()
-        task = asyncio.create_task(serve_health(HealthChecks(check, ready), port=port, host=host))
+        app = make_health_app(HealthChecks(check, ready))
+        task = asyncio.create_task(serve_app(app, port=port, host=host))
         loop_and_task.append((asyncio.get_running_loop(), task))
         listening.set()
         await asyncio.gather(task, return_exceptions=True)

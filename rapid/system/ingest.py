@@ -9,15 +9,15 @@ from rapid.base.text.locations import split_locations
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
-from rapid.errors import ConfigurationError, StoreError
+from rapid.errors import ConfigurationError, Store, StoreError
 from rapid.ingest.decide import RetryPolicy
 from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.kafka.models import parse_kafka
 from rapid.system.camera import load_and_register_camera
 from rapid.system.kafka import make_notification_relay, run_with_readers
 from rapid.system.settings import RoleSettings
-from rapid.system.starting import open_async_job_queue, open_with_retries, run_with_health, stop_on_signals
-from rapid.system.store_watch import make_location_probe
+from rapid.system.starting import open_async_job_queue, open_role, open_with_retries, stop_on_signals
+from rapid.system.store_probes import make_location_probe
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -119,7 +119,8 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
     secret = settings.ingest_secret.get_secret_value() if settings.ingest_secret is not None else None
     writer = make_writer(settings, camera, rules)
     name = settings.process_name("ingest")
-    async with open_async_job_queue(settings, stop) as job_queue:
+    async with open_role(settings, stop, "ingest") as role:
+        job_queue = role.job_queue
         await open_with_retries(job_queue.load_lua_functions, stop)
         ingested_files = IngestedFiles(
             settings.butler,
@@ -156,17 +157,11 @@ async def run_ingest(settings: RoleSettings, stop: asyncio.Event | None = None) 
         routers: tuple[APIRouter, ...] = (ingest_router(endpoint),)
         kafka_relay = make_notification_relay(settings, camera, endpoint)
 
-        async def run() -> None:
-            await run_with_readers([kafka_relay] if kafka_relay else [], lambda: ingester.run(stop), stop)
-
+        probes = [make_location_probe(Store.RAWS, url) for url in settings.raw_locations]
+        probes.append(make_location_probe("Butler repository", settings.butler))
+        role.attach(ingester.ready, probes=probes, routers=routers)
         try:
-            probes = (
-                *(make_location_probe("raws", url) for url in settings.raw_locations),
-                make_location_probe("Butler repository", settings.butler),
-            )
-            await run_with_health(
-                settings, job_queue, ingester.ready, run, role="ingest", probes=probes, routers=routers
-            )
+            await run_with_readers([kafka_relay] if kafka_relay else [], lambda: ingester.run(stop), stop)
         finally:
             await asyncio.to_thread(ingested_files.close)
 

@@ -2,6 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
+from contextlib import closing, suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -27,6 +28,7 @@ from rapid.publish.role import LEASE_S
 from rapid.publish.rubintv.bucket_copy import BucketCopy
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.publisher import BucketDestination, RubinTVPublisher
+from rapid.stores.alerts.silences import SilenceStore
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
@@ -34,8 +36,15 @@ from rapid.system.camera import load_and_register_camera
 from rapid.system.publish_parts import REAL_PARTS, PublishParts
 from rapid.system.role_settings import has_destinations
 from rapid.system.settings import RoleSettings
-from rapid.system.starting import open_async_job_queue, open_with_retries, run_with_health, stop_on_signals
-from rapid.system.store_watch import make_results_probe
+from rapid.system.starting import (
+    StartingRole,
+    open_async_job_queue,
+    open_results_with_retries,
+    open_role,
+    open_with_retries,
+    stop_on_signals,
+)
+from rapid.system.store_probes import make_results_probe
 
 if TYPE_CHECKING:
     from rapid.publish.active_optics import ActiveOptics
@@ -121,7 +130,9 @@ def _make_destinations(
         yield _make_active_optics(settings, camera, parts)
     yield from map(MetricDestination, open_sinks(settings).values())
     if settings.has_duty(Duty.METRICS):
-        yield from map(parts.make_plugin, list_entry_points(DESTINATIONS))
+        for name in list_entry_points(DESTINATIONS):
+            with suppress(ConfigurationError):  # It is among the findings, and the other destinations go on.
+                yield parts.make_plugin(name)
 
 
 def _make_bucket_copies(settings: RoleSettings, first_outbox: Outbox | None, **outbox: Any) -> list[BucketCopy]:
@@ -272,74 +283,87 @@ async def run_publish(
     settings: RoleSettings, stop: asyncio.Event | None = None, *, parts: PublishParts = REAL_PARTS
 ) -> None:
     """Run the publish role."""
-    from rapid.base.runtime.served_metrics import get_served_metrics
-    from rapid.system.alerts import make_alert_senders
-    from rapid.system.mount_motion import make_mount_motion
+    from rapid.system.alerts import make_outage_alerts
 
     stop = stop or stop_on_signals()
     if not (has_destinations(settings) or settings.shadow):  # in shadow mode, the role waits for its duties
         raise ConfigurationError(
             "publish_rubintv", "there is no destination: give --rubintv, --consdb or --butler, or set a metric sink"
         )
+    async with open_role(settings, stop, "publish") as role:
+        leadership = Leadership(role.job_queue, settings.process_name("publish"), role="publish", ttl_s=LEASE_S)
+        outage_alerts = make_outage_alerts(settings, role.job_queue.instrument, is_on_duty=leadership.may_be_leader)
+        async with background_tasks(outage_alerts.run()):
+            with closing(await open_results_with_retries(settings, stop)) as results:
+                outage_alerts.silence_store = SilenceStore(results.engine)
+                await _run_publisher(settings, stop, role, results, leadership, parts)
+
+
+async def _run_publisher(
+    settings: RoleSettings,
+    stop: asyncio.Event,
+    role: StartingRole,
+    results: ResultsStore,
+    leadership: Leadership,
+    parts: PublishParts,
+) -> None:
+    from rapid.base.runtime.served_metrics import get_served_metrics
+    from rapid.system.alerts import make_alert_senders
+    from rapid.system.mount_motion import make_mount_motion
+
     camera = load_and_register_camera(settings.camera)
     metrics = get_served_metrics(PublishMetrics)
     witness = _WitnessDetector(camera.witness_detector)
-    results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
-    async with open_async_job_queue(settings, stop) as job_queue:
-        await open_with_retries(job_queue.load_lua_functions, stop)
-        name = settings.process_name("publish")
-        leadership = Leadership(job_queue, name, role="publish", ttl_s=LEASE_S)
-        rubintv, outbox = _make_rubintv(settings, camera, results, metrics, witness, leadership, parts)
-        legacy_queues = LegacyQueues(
-            job_queue, results, settings.sinks_folder, camera=camera.name, n_nights=settings.publish_nights
-        )
-        deliver = partial(
-            parts.make_delivery,
-            results=results,
-            camera=camera.name,
-            former=legacy_queues,
-            metrics=metrics,
-            may_send=leadership.is_held,
-        )
-        destinations = list(_make_destinations(settings, camera, results, parts))
-        deliveries = [
-            *(deliver(destination, **_make_max_age_options(settings)) for destination in destinations),
-            *map(deliver, make_mount_motion(settings, job_queue, results, camera=camera.name)),
-        ]
-        copies = _make_bucket_copies(settings, outbox, metrics=metrics, may_send=leadership.is_held)
-        alert_senders = make_alert_senders(settings, results, camera=camera.name, may_send=leadership.is_held)
-        alert_senders = alert_senders if settings.has_duty(Duty.ALERTS) else []
-        publisher = parts.make_publisher(
-            name,
-            job_queue,
-            results,
-            camera=camera.name,
-            rubintv=rubintv,
-            outbox=outbox,
-            sinks=(*deliveries, *copies, *alert_senders),
-            n_nights=settings.publish_nights,
-            report_s=settings.publish_report_interval_s,
-            cluster_s=1.0 if settings.publish_cluster and rubintv is not None else None,
-            drain_s=settings.publish_drain_s,
-            metrics=metrics,
-            lead=leadership,
-        )
-        if rubintv is not None:
-            rubintv.on_published = publisher.record_published
-            rubintv.on_row = publisher.record_row
-        for delivery in deliveries:
-            delivery.on_row = publisher.record_row
-        control = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
-        request_deadlines = _watch_wavefront_requests(settings, destinations, job_queue, camera, leadership)
-        exposure_log = _follow_exposure_log(settings, job_queue, results, camera, leadership)
-        expiry = _expire_butler_outputs(settings, results, camera, leadership)
-        calibs = _follow_butler_calibs(settings, job_queue, results, camera, leadership, metrics)
-        async with background_tasks(witness.follow(control), exposure_log, expiry, calibs, *request_deadlines):
-            probes = [make_results_probe(results)]
-            await run_with_health(
-                settings, job_queue, publisher.ready, lambda: publisher.run(stop), role="publish", probes=probes
-            )
-    results.close()
+    job_queue = role.job_queue
+    await open_with_retries(job_queue.load_lua_functions, stop)
+    rubintv, outbox = _make_rubintv(settings, camera, results, metrics, witness, leadership, parts)
+    legacy_queues = LegacyQueues(
+        job_queue, results, settings.sinks_folder, camera=camera.name, n_nights=settings.publish_nights
+    )
+    deliver = partial(
+        parts.make_delivery,
+        results=results,
+        camera=camera.name,
+        former=legacy_queues,
+        metrics=metrics,
+        may_send=leadership.is_held,
+    )
+    destinations = list(_make_destinations(settings, camera, results, parts))
+    deliveries = [
+        *(deliver(destination, **_make_max_age_options(settings)) for destination in destinations),
+        *map(deliver, make_mount_motion(settings, job_queue, results, camera=camera.name)),
+    ]
+    copies = _make_bucket_copies(settings, outbox, metrics=metrics, may_send=leadership.is_held)
+    alert_senders = make_alert_senders(settings, results, camera=camera.name, may_send=leadership.is_held)
+    alert_senders = alert_senders if settings.has_duty(Duty.ALERTS) else []
+    publisher = parts.make_publisher(
+        settings.process_name("publish"),
+        job_queue,
+        results,
+        camera=camera.name,
+        rubintv=rubintv,
+        outbox=outbox,
+        sinks=(*deliveries, *copies, *alert_senders),
+        n_nights=settings.publish_nights,
+        report_s=settings.publish_report_interval_s,
+        cluster_s=1.0 if settings.publish_cluster and rubintv is not None else None,
+        drain_s=settings.publish_drain_s,
+        metrics=metrics,
+        lead=leadership,
+    )
+    if rubintv is not None:
+        rubintv.on_published = publisher.record_published
+        rubintv.on_row = publisher.record_row
+    for delivery in deliveries:
+        delivery.on_row = publisher.record_row
+    control = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
+    request_deadlines = _watch_wavefront_requests(settings, destinations, job_queue, camera, leadership)
+    exposure_log = _follow_exposure_log(settings, job_queue, results, camera, leadership)
+    expiry = _expire_butler_outputs(settings, results, camera, leadership)
+    calibs = _follow_butler_calibs(settings, job_queue, results, camera, leadership, metrics)
+    async with background_tasks(witness.follow(control), exposure_log, expiry, calibs, *request_deadlines):
+        role.attach(publisher.ready, probes=[make_results_probe(results)])
+        await publisher.run(stop)
 
 
 async def publish_nights(

@@ -2,9 +2,9 @@
 
 from typing import TYPE_CHECKING, Any
 
-from rapid.base.runtime.plugins import DESTINATIONS, load_entry
 from rapid.publish.delivery import Delivery, ResultsDestination
 from rapid.publish.outbox import Outbox
+from rapid.publish.plugin_destination import PluginDestination
 from rapid.publish.role import Publisher
 from rapid.stores.results.store import ResultsStore
 
@@ -29,8 +29,7 @@ class PublishParts:
 
     def make_plugin(self, name: str) -> ResultsDestination:
         """Return the destination of a plugin."""
-        destination: ResultsDestination = load_entry(DESTINATIONS, name)()
-        return destination
+        return PluginDestination(name)
 
     def make_active_optics(self, *arguments: Any, **options: Any) -> "ActiveOptics":
         """Return the destination of wavefronts. Raise `ConfigurationError` if the Butler is not installed."""

@@ -19,6 +19,7 @@ from pydantic_core import PydanticCustomError
 from rapid.base.runtime.plugins import DESTINATIONS, list_entry_points
 from rapid.base.text.locations import split_locations
 from rapid.config import CONFIG_VARIABLE, PREFIX, PROCESS_WIDE_SETTINGS, Settings, describe_settings
+from rapid.definitions.bucket_options import remember_buckets
 from rapid.definitions.duties import Duty
 from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.sky_folder import SKY_FOLDER
@@ -532,6 +533,12 @@ class RoleSettings(Settings, DisplayOptions):
     def metrics_address(self) -> str:
         """Address on which the metrics port listens."""
         return self.metrics_host or "0.0.0.0"
+
+    def model_post_init(self, context: Any, /) -> None:
+        """Let this process and its children read raws with the options of their buckets."""
+        super().model_post_init(context)
+        if "?" in self.raws:
+            remember_buckets(self.raw_locations)
 
     @property
     def raw_locations(self) -> list[str]:

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from rapid.base.runtime.tasks import background_tasks, run_unless_set
+from rapid.board.dispatch.address_watch import watch_address
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import WorkerSpec
 from rapid.definitions.camera.models import Camera
@@ -20,19 +21,13 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.definitions.sky_folder import GAIA_FOLDER
 from rapid.display.settings import DisplaySettings
 from rapid.documents import from_attributes
-from rapid.errors import ConfigurationError
-from rapid.stores.results.store import ResultsStore, open_results
+from rapid.errors import ConfigurationError, Store
+from rapid.stores.results.store import ResultsStore
 from rapid.system.camera import load_and_register_camera
 from rapid.system.limit_files import check_requirements, check_thresholds
 from rapid.system.settings import RoleSettings
-from rapid.system.starting import open_async_job_queue, open_with_retries, run_with_health, stop_on_signals
-from rapid.system.store_watch import (
-    StoreMonitor,
-    make_file_probes,
-    make_location_probe,
-    make_raws_probe,
-    make_results_probe,
-)
+from rapid.system.starting import StartingRole, open_results_with_retries, open_role, open_with_retries, stop_on_signals
+from rapid.system.store_probes import make_file_probes, make_location_probe, make_results_probe
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -43,6 +38,9 @@ if TYPE_CHECKING:
     from rapid.outside.arrival.source import RawSource
     from rapid.outside.gaia.cache import GaiaCache
     from rapid.stores.retention.cleanup import Cleanup
+
+OUTAGE_PAGE_AFTER_S = 3.0
+"""Time after which a display that cannot open its results store serves a page about that."""
 
 GATHER_STOP_TIMEOUT_S = 40.0
 """Time after which a gather that was told to stop exits without finishing its summaries. Another gather makes them."""
@@ -117,6 +115,16 @@ async def run_head(
     settings: RoleSettings, stop: asyncio.Event | None = None, *, source: "RawSource | None" = None
 ) -> None:
     """Run a head. Raws come from the location in the settings, unless a source is given."""
+    stop = stop or stop_on_signals()
+    if not settings.raws and source is None:
+        raise ConfigurationError("raws", "a head needs the folder or bucket where raws arrive")
+    async with open_role(settings, stop, "head") as role:
+        await _run_head(settings, stop, role, source)
+
+
+async def _run_head(
+    settings: RoleSettings, stop: asyncio.Event, role: StartingRole, source: "RawSource | None"
+) -> None:
     from rapid.board.campaign.listings import open_listing
     from rapid.board.control.backup import ControlBackup
     from rapid.board.control.rubintv_commands import RubinTVCommands
@@ -137,11 +145,8 @@ async def run_head(
     from rapid.system.camera_definitions import store_definition
     from rapid.system.kafka import MessageConsumer, make_raws_relay, make_visit_relay, run_with_readers
 
-    stop = stop or stop_on_signals()
-    if not settings.raws and source is None:
-        raise ConfigurationError("raws", "a head needs the folder or bucket where raws arrive")
     camera = load_and_register_camera(settings.camera)
-    results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
+    job_queue, results = role.job_queue, await open_results_with_retries(settings, stop)
     enqueued_raws = EnqueuedRawsStore(camera, results)
     get_oldest_night = await open_with_retries(
         lambda: asyncio.to_thread(_choose_oldest_night, settings, camera, enqueued_raws), stop
@@ -153,82 +158,75 @@ async def run_head(
     buckets = list_buckets(source)
     if get_oldest_night:
         source = RecentNightsSource(source, get_oldest_night)
-    async with open_async_job_queue(settings, stop, is_head=True) as job_queue:
-        await job_queue.connection.run(store_definition(camera.name))
-        announcements = VisitAnnouncements(camera.name, job_queue)
-        routers: tuple[APIRouter, ...] = ()
-        if notified:
-            from rapid.outside.arrival.webhook import notify_router
+    await open_with_retries(lambda: job_queue.connection.run(store_definition(camera.name)), stop)
+    announcements = VisitAnnouncements(camera.name, job_queue)
+    routers: tuple[APIRouter, ...] = ()
+    if notified:
+        from rapid.outside.arrival.webhook import notify_router
 
-            routers = (notify_router(notified, partial(forward_to_leader, job_queue, buckets)),)
-        if settings.metrics_port:
-            from rapid.head.visit_routes import visit_router
+        routers = (notify_router(notified, partial(forward_to_leader, job_queue, buckets)),)
+    if settings.metrics_port:
+        from rapid.head.visit_routes import visit_router
 
-            routers = (*routers, visit_router(announcements, make_access(settings)))
-        control = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
-        head = Head(
-            settings.process_name("head"),
-            camera,
-            job_queue,
-            results,
-            source,
-            default_pipeline_registry(),
-            control=control,
-            leader_ttl_s=settings.leader_lease_s,
-            timeouts=GatherTimeouts(
-                round(settings.gather_timeout_s * 1000),
-                round(settings.regather_timeout_s * 1000),
-                round(settings.deadline_s * 1000),
+        routers = (*routers, visit_router(announcements, make_access(settings)))
+    control = AsyncControlStore(job_queue.connection, camera, default_pipeline_registry())
+    head = Head(
+        settings.process_name("head"),
+        camera,
+        job_queue,
+        results,
+        source,
+        default_pipeline_registry(),
+        control=control,
+        leader_ttl_s=settings.leader_lease_s,
+        timeouts=GatherTimeouts(
+            round(settings.gather_timeout_s * 1000),
+            round(settings.regather_timeout_s * 1000),
+            round(settings.deadline_s * 1000),
+        ),
+        enqueued_raws=enqueued_raws,
+        services=ServiceSettings(
+            control_backup=ControlBackup(control, ControlLog(results.engine)),
+            rubintv=RubinTVCommands(job_queue, settings.redis_url, control) if settings.rubintv else None,
+            answers_ocps=settings.has_duty(Duty.REQUESTS),
+            buckets=buckets,
+            build_calibs=settings.build_calibs,
+            gaia=_open_gaia_cache(settings),
+            make_cleanup=lambda results: _make_cleanup(settings, camera, results),
+            thresholds=check_thresholds(settings),
+            listing=open_listing(settings.raws, camera, ingest_run=settings.ingest_run, results=results),
+            analyses=AnalysisSettings(
+                results=settings.results,
+                products=settings.products,
+                telemetry=settings.telemetry,
+                limit_s=settings.analysis_timeout_s,
             ),
-            enqueued_raws=enqueued_raws,
-            services=ServiceSettings(
-                control_backup=ControlBackup(control, ControlLog(results.engine)),
-                rubintv=RubinTVCommands(job_queue, settings.redis_url, control) if settings.rubintv else None,
-                answers_ocps=settings.has_duty(Duty.REQUESTS),
-                buckets=buckets,
-                build_calibs=settings.build_calibs,
-                gaia=_open_gaia_cache(settings),
-                make_cleanup=lambda results: _make_cleanup(settings, camera, results),
-                thresholds=check_thresholds(settings),
-                listing=open_listing(settings.raws, camera, ingest_run=settings.ingest_run, results=results),
-                analyses=AnalysisSettings(
-                    results=settings.results,
-                    products=settings.products,
-                    telemetry=settings.telemetry,
-                    limit_s=settings.analysis_timeout_s,
-                ),
-                alerts=make_alert_settings(settings, camera, results),
-            ),
-        )
-        readers: list[MessageConsumer] = [*filter(None, (raws_relay, make_visit_relay(settings, announcements)))]
-        readers += [VisitStream(settings.visit_stream, announcements)] if settings.visit_stream else []
+            alerts=make_alert_settings(settings, camera, results),
+        ),
+    )
+    readers: list[MessageConsumer] = [*filter(None, (raws_relay, make_visit_relay(settings, announcements)))]
+    readers += [VisitStream(settings.visit_stream, announcements)] if settings.visit_stream else []
 
-        async def run() -> None:
-            await run_with_readers(readers, lambda: head.run(stop), stop)
-
-        probes = make_results_probe(results), *map(make_raws_probe, settings.raw_locations)
-        await run_with_health(
-            settings,
-            job_queue,
-            head.ready,
-            run,
-            role="head",
-            probes=probes,
-            routers=routers,
-            exports_queue_metrics=True,
-        )
+    probes = make_results_probe(results), *(make_location_probe(Store.RAWS, url) for url in settings.raw_locations)
+    role.attach(head.ready, probes=probes, routers=routers)
+    await run_with_readers(readers, lambda: head.run(stop), stop)
     results.close()
 
 
 async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) -> None:
     """Run a worker."""
+    stop = stop or stop_on_signals()
+    async with open_role(settings, stop, "worker") as role:
+        await _run_worker(settings, stop, role)
+
+
+async def _run_worker(settings: RoleSettings, stop: asyncio.Event, role: StartingRole) -> None:
     from rapid.definitions.patterns.worker_pinning import pinned_detectors
     from rapid.system.pools import select_pipelines_to_preload
     from rapid.worker.messages import ChildSettings
     from rapid.worker.role import Worker
 
-    stop = stop or stop_on_signals()
-    results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
+    job_queue, results = role.job_queue, await open_results_with_retries(settings, stop)
     camera = load_and_register_camera(settings.camera)
     worker_id = settings.process_name("worker")
     spec = WorkerSpec(
@@ -251,12 +249,11 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
             select_pipelines_to_preload(default_pipeline_registry(), camera=camera.name, pools=spec.pools)
         ),
     )
-    async with open_async_job_queue(settings, stop) as job_queue:
-        await open_with_retries(job_queue.load_lua_functions, stop)
-        probes = [make_results_probe(results), *make_file_probes(settings, in_buckets=False)]
-        job_probes = [*probes, *make_file_probes(settings, in_buckets=True)]
-        worker = Worker(spec, job_queue, results, child, drain_s=settings.drain_s, camera=camera, probes=job_probes)
-        await run_with_health(settings, job_queue, worker.ready, lambda: worker.run(stop), role="worker", probes=probes)
+    await open_with_retries(job_queue.load_lua_functions, stop)
+    probes = [make_results_probe(results), *make_file_probes(settings)]
+    worker = Worker(spec, job_queue, results, child, drain_s=settings.drain_s, camera=camera, probes=probes)
+    role.attach(worker.ready, probes=probes)
+    await worker.run(stop)
     results.close()
 
 
@@ -275,6 +272,12 @@ def _preload_summary_libraries(camera: str) -> None:
 
 async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) -> None:
     """Run a gather."""
+    stop = stop or stop_on_signals(timeout_s=GATHER_STOP_TIMEOUT_S)
+    async with open_role(settings, stop, "gather") as role:
+        await _run_gather(settings, stop, role)
+
+
+async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: StartingRole) -> None:
     from rapid.gather.plot_queue import PlotQueue
     from rapid.gather.role import Gatherer
     from rapid.gather.seeing_monitor import SeeingMonitor
@@ -285,9 +288,8 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
     from rapid.stores.products.store import open_products
     from rapid.stores.trends.follow import TrendFollower
 
-    stop = stop or stop_on_signals(timeout_s=GATHER_STOP_TIMEOUT_S)
-    results = await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)
-    products = open_products(settings.products)
+    job_queue, results = role.job_queue, await open_results_with_retries(settings, stop)
+    products = await open_with_retries(lambda: asyncio.to_thread(open_products, settings.products), stop)
     ready = asyncio.Event()
     camera = load_and_register_camera(settings.camera)
     trends = TrendFollower(results.engine, camera.name, interval_s=settings.trend_interval_s)
@@ -299,57 +301,55 @@ async def run_gather(settings: RoleSettings, stop: asyncio.Event | None = None) 
     monitor = SeeingMonitor(settings.seeing_monitor)
     monitor.start()
     steps = list_summary_steps(monitor=monitor, thresholds=check_thresholds(settings), visits=visits)
-    probes = make_results_probe(results), make_location_probe("products store", settings.products, writes=True)
-    async with open_async_job_queue(settings, stop) as job_queue:
-        await open_with_retries(job_queue.load_lua_functions, stop)
-        plot_queue = PlotQueue(
-            job_queue,
-            results_url=settings.results,
-            products_url=settings.products,
-            movie_period_s=settings.movie_period_s,
-            task_s=settings.plot_timeout_s,
-            probes=probes,
-        )
-        gatherer = Gatherer(
-            settings.process_name("gather"),
-            job_queue,
-            results,
-            products,
-            steps=(*steps, trends),
-            pairing_steps=list_pairing_steps(wavefront),
-            on_stop=wavefront.stop,
-            on_summary=plot_queue.enqueue,
-            lease_ms=settings.gather_lease_ms,
-            draws_mosaics=settings.draw_mosaics,
-            requirements=check_requirements(settings),
-        )
-        ready.set()
-        # Preload in a thread, after reporting ready: the first summary is usually minutes away, so the start need not wait.
-        if expects_wavefronts(camera.name):
-            fit_process.start()
-        preload_task = asyncio.create_task(asyncio.to_thread(_preload_summary_libraries, camera.name))
-        missing_plots_task = asyncio.create_task(plot_queue.enqueue_missing(results, camera.name))
-        plot_task = asyncio.create_task(plot_queue.run(stop) if settings.draw_plots else stop.wait())
-        trend_task = asyncio.create_task(trends.run(stop))
-        side_work = [gatherer.read_ahead(camera.name)] if len(camera.detectors) > 1 else []
-        if settings.publish_aos:
-            from rapid.system.publish import stand_in_for_publisher
+    probes = make_results_probe(results), make_location_probe(Store.PRODUCTS, settings.products, writes=True)
+    await open_with_retries(job_queue.load_lua_functions, stop)
+    plot_queue = PlotQueue(
+        job_queue,
+        results_url=settings.results,
+        products_url=settings.products,
+        movie_period_s=settings.movie_period_s,
+        task_s=settings.plot_timeout_s,
+        probes=probes,
+    )
+    gatherer = Gatherer(
+        settings.process_name("gather"),
+        job_queue,
+        results,
+        products,
+        steps=(*steps, trends),
+        pairing_steps=list_pairing_steps(wavefront),
+        on_stop=wavefront.stop,
+        on_summary=plot_queue.enqueue,
+        lease_ms=settings.gather_lease_ms,
+        draws_mosaics=settings.draw_mosaics,
+        requirements=check_requirements(settings),
+    )
+    ready.set()
+    # Preload in a thread, after reporting ready: the first summary is usually minutes away, so the start need not wait.
+    if expects_wavefronts(camera.name):
+        fit_process.start()
+    preload_task = asyncio.create_task(asyncio.to_thread(_preload_summary_libraries, camera.name))
+    missing_plots_task = asyncio.create_task(plot_queue.enqueue_missing(results, camera.name))
+    plot_task = asyncio.create_task(plot_queue.run(stop) if settings.draw_plots else stop.wait())
+    trend_task = asyncio.create_task(trends.run(stop))
+    side_work = [gatherer.read_ahead(camera.name)] if len(camera.detectors) > 1 else []
+    if settings.publish_aos:
+        from rapid.system.publish import stand_in_for_publisher
 
-            side_work.append(stand_in_for_publisher(settings, job_queue, camera))
-        try:
-            async with background_tasks(*side_work):
-                await run_with_health(
-                    settings, job_queue, ready, lambda: gatherer.run(stop), role="gather", probes=probes
-                )
-        finally:
-            monitor.stop()
-            await visits.close()
-            await fit_process.close()
-            missing_plots_task.cancel()
-            plot_task.cancel()
-            if not stop.is_set():
-                trend_task.cancel()  # the role has failed; at a normal stop, the trend task ends by itself
-            await asyncio.gather(preload_task, missing_plots_task, plot_task, trend_task, return_exceptions=True)
+        side_work.append(stand_in_for_publisher(settings, job_queue, camera))
+    role.attach(ready, probes=probes)
+    try:
+        async with background_tasks(*side_work):
+            await gatherer.run(stop)
+    finally:
+        monitor.stop()
+        await visits.close()
+        await fit_process.close()
+        missing_plots_task.cancel()
+        plot_task.cancel()
+        if not stop.is_set():
+            trend_task.cancel()  # the role has failed; at a normal stop, the trend task ends by itself
+        await asyncio.gather(preload_task, missing_plots_task, plot_task, trend_task, return_exceptions=True)
     results.close()
 
 
@@ -373,9 +373,19 @@ async def run_display(settings: RoleSettings, stop: asyncio.Event | None = None)
     def print_url(url: str) -> None:
         print(url, flush=True)  # noqa: T201 - the one line of output that a supervisor reads
 
-    probes = make_file_probes(settings, in_buckets=False)
-    async with (
-        open_async_job_queue(settings, stop) as job_queue,
-        background_tasks(StoreMonitor(job_queue, settings.process_name("display"), probes).run()),
-    ):
+    with watch_address(settings.redis_url):
+        await _wait_for_results(settings, stop)
         await run_unless_set(stop, work=serve(display, host=settings.host, port=settings.port, ready=print_url))
+
+
+async def _wait_for_results(settings: RoleSettings, stop: asyncio.Event) -> None:
+    """Wait until the results store opens. Meanwhile, a page at the display's address gives the reason."""
+    from rapid.base.http.health import serve_app
+    from rapid.display.outage_page import make_outage_app
+
+    async def explain() -> None:
+        await asyncio.sleep(OUTAGE_PAGE_AFTER_S)
+        await serve_app(make_outage_app(), port=settings.port, host=settings.host)
+
+    async with background_tasks(explain()):
+        (await open_results_with_retries(settings, stop)).close()

@@ -5,10 +5,12 @@ import contextlib
 import os
 import signal
 import threading
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeVar
 
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.progress import Stage
 from rapid.base.runtime.stack_dumps import dump_stacks_on_signal
 from rapid.base.runtime.store_probe import StoreProbe, exit_if_store_is_unresponsive
 from rapid.base.runtime.tasks import background_tasks
@@ -16,12 +18,15 @@ from rapid.board.dispatch.address_watch import watch_address
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import StoreError
 from rapid.system.camera import load_and_register_camera
+from rapid.system.role_monitor import RoleMonitor
 from rapid.system.settings import RoleSettings
-from rapid.system.store_watch import StoreMonitor
 from rapid.system.supervisor_pipe import stop_with_supervisor
 
 if TYPE_CHECKING:
-    from fastapi import APIRouter
+    from fastapi import APIRouter, FastAPI
+
+    from rapid.base.http.health import HealthChecks
+    from rapid.stores.results.store import ResultsStore
 
 
 T = TypeVar("T")
@@ -38,7 +43,7 @@ async def open_with_retries(open_store: Callable[[], Awaitable[T]], stop: asynci
     StoreError
         Raised if ``stop`` is set before that.
     """
-    outage = Outage("the role cannot start without its store", stop=stop)
+    outage = Outage("the role cannot start without its store", stop=stop, stage=Stage.START)
     while True:
         try:
             opened = await open_store()
@@ -97,27 +102,50 @@ async def open_async_job_queue(
         await job_queue.close()
 
 
-async def run_with_health(
-    settings: RoleSettings,
-    job_queue: AsyncJobQueue,
-    ready: asyncio.Event,
-    run: Callable[[], Awaitable[None]],
-    *,
-    role: str,
-    probes: Iterable[StoreProbe],
-    routers: "tuple[APIRouter, ...]" = (),
-    exports_queue_metrics: bool = False,
-) -> None:
-    """Run a role and monitor its stores. Serve its health endpoints if a port is set."""
-    store_monitor = StoreMonitor(job_queue, settings.process_name(role), probes)
-    tasks = [store_monitor.run()]
-    with contextlib.ExitStack() as collectors:
+@dataclass
+class StartingRole:
+    """What `open_role` provides. The role's health is reported from the start, also while it waits for a store."""
+
+    job_queue: AsyncJobQueue
+    monitor: RoleMonitor
+    endpoints: "tuple[HealthChecks, FastAPI] | None" = None
+
+    def attach(
+        self, ready: asyncio.Event, *, probes: Sequence[StoreProbe], routers: "Iterable[APIRouter]" = ()
+    ) -> None:
+        """Add what an assembled role has: the event that it sets once it has started, its stores, and its routes."""
+        self.monitor.probes = probes
+        if self.endpoints is not None:
+            health, app = self.endpoints
+            health.ready = ready
+            for router in routers:
+                app.include_router(router)
+
+
+@contextlib.asynccontextmanager
+async def open_role(settings: RoleSettings, stop: asyncio.Event, name: str) -> AsyncIterator[StartingRole]:
+    """Open a role's job queue, and report its health during a ``with`` block. Serve its endpoints if a port is set."""
+    async with contextlib.AsyncExitStack() as stack:
+        job_queue = await stack.enter_async_context(open_async_job_queue(settings, stop, is_head=name == "head"))
+        role = StartingRole(job_queue, RoleMonitor(job_queue, role=name, process=settings.process_name(name)))
+        tasks = [role.monitor.run()]
+
         if settings.metrics_port:
-            from rapid.base.http.health import HealthChecks, serve_health
+            from rapid.base.http.health import HealthChecks, make_health_app, serve_app
             from rapid.system.queue_metrics import QueueMetrics
 
-            before_scrape = collectors.enter_context(QueueMetrics(job_queue)).refresh if exports_queue_metrics else None
-            health = HealthChecks(store_monitor.check, ready, routers=routers, before_scrape=before_scrape)
-            tasks.append(serve_health(health, port=settings.metrics_port, host=settings.metrics_address))
-        async with background_tasks(*tasks):
-            await run()
+            health = HealthChecks(role.monitor.check, asyncio.Event())
+            if name == "head":
+                health.before_scrape = (await stack.enter_async_context(QueueMetrics(job_queue))).refresh
+            app = make_health_app(health)
+            role.endpoints = health, app
+            tasks.append(serve_app(app, port=settings.metrics_port, host=settings.metrics_address))
+        await stack.enter_async_context(background_tasks(*tasks))
+        yield role
+
+
+async def open_results_with_retries(settings: RoleSettings, stop: asyncio.Event) -> "ResultsStore":
+    """Return the results store, as soon as it is available."""
+    from rapid.stores.results.store import open_results
+
+    return await open_with_retries(lambda: asyncio.to_thread(open_results, settings.results), stop)

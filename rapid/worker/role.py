@@ -19,6 +19,7 @@ import structlog
 
 from rapid.base.runtime.backoff import backoff_delays
 from rapid.base.runtime.outage import Outage
+from rapid.base.runtime.progress import Progress, Stage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.base.runtime.tasks import cancel, run_unless_set, run_until_first_ends
@@ -44,6 +45,9 @@ T = TypeVar("T")
 
 CLAIM_TIMEOUT_S = 60.0
 """Timeout of one claim [s]; then the worker claims again."""
+
+CHILD_START_S = 600.0
+"""Time that a job may wait for a new child, which may have to compile its kernels [s]."""
 
 
 @dataclass
@@ -111,6 +115,7 @@ class Worker:
         self._job_timer = JobTimer()
         self._camera = camera
         self._probes = probes
+        self._progress = Progress(Stage.JOBS)
         self._is_idle = asyncio.Event()
         self.ready = asyncio.Event()
 
@@ -126,7 +131,7 @@ class Worker:
             self.ready.set()
             child = self._children.active
             log.info("worker ready", pools=self.spec.pools, child_pid=child.pid if child else None)
-            outage = Outage("cannot claim jobs", stop=stop)
+            outage = Outage("cannot claim jobs", stop=stop, stage=Stage.JOBS)
             while not stop.is_set():
                 if self._orders.restart.is_set():
                     await self._restart()
@@ -183,10 +188,7 @@ class Worker:
                     job_id=job.job_id, exposure_id=job.batch.exposure_id, detector=job.detector
                 ):
                     other_jobs = (*waiting, *(finished for finished, _ in done))
-                    outcome = await self._run_in_child(job, other_jobs, stop)
-                    self._job_timer.end(outcome.reply)
-                    if not outcome.is_lease_lost:
-                        outcome = await self._store_result(job, outcome, other_jobs)
+                    outcome = await self._run_and_store(job, other_jobs, stop)
                     result = outcome.reply.result if outcome.reply else None
                     if result is None or outcome.is_lease_lost:
                         await self._release_jobs(waiting, "an earlier job of its worker failed")
@@ -207,6 +209,16 @@ class Worker:
             # Not earlier: starting a spare would take CPU time from the current job.
             self._set_mode(self._mode)
         return ()
+
+    async def _run_and_store(self, job: Job, other_jobs: tuple[Job, ...], stop: asyncio.Event) -> _Outcome:
+        """Run a job and store its result. Only a wait is reported from here, because the head follows the failures."""
+        with self._progress.attempt(allowed_s=CHILD_START_S + job.time_limit_ms / 1000):
+            outcome = await self._run_in_child(job, other_jobs, stop)
+        self._job_timer.end(outcome.reply)
+        if outcome.is_lease_lost:
+            return outcome
+        with self._progress.attempt():
+            return await self._store_result(job, outcome, other_jobs)
 
     async def _report_unfinished(self, job: Job, outcome: _Outcome) -> Job | None:
         """Report a job that ended without a result. If it was preempted, return the job that takes its place."""

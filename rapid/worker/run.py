@@ -28,7 +28,7 @@ from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.metric_values import convert_metrics
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import choose_pipeline
-from rapid.errors import MisnamedRawError, NotFoundError, RapidError, Retry
+from rapid.errors import MisnamedRawError, NotFoundError, RapidError, Retry, Store, StoreError
 from rapid.stores.results.models import DetectorResult, Provenance
 from rapid.worker.registry import make_payloads, resolved_hash
 from rapid.worker.resource_usage import ResourceUsage, read_memory_mb, reset_peak_memory
@@ -47,7 +47,7 @@ class RawUnavailableError(RapidError):
     retry = Retry.WAIT
 
     def __init__(self, cause: RapidError, uri: str) -> None:
-        super().__init__(cause.message, raw_uri=uri)
+        super().__init__(cause.message, raw_uri=uri, **({"store": Store.RAWS} if isinstance(cause, StoreError) else {}))
         self._cause_code = cause.code
 
     @classmethod

@@ -15,6 +15,7 @@ from pathlib import Path
 import redis
 
 from rapid.board.dispatch.valkey import server_binary
+from rapid.stores.results.store import open_results
 from rapid.system.supervisor import Supervisor
 from rapid.system.supervisor_pipe import PIPE_VARIABLE
 from replay.playing import processes
@@ -30,6 +31,19 @@ CHANGED_PASSWORD = "changed"
 SECOND_HEAD_LOG = "second-head.log"
 _ELECTION_LOG_PATTERN = re.compile(r'"token": (\d+), "event": "head leads"')
 RETRY_TIMEOUT_S = 20.0
+
+REFUSALS = {
+    "sqlite": (
+        "CREATE TRIGGER refuse BEFORE INSERT ON detector_result BEGIN DELETE FROM no_such_table; END",
+        "DROP TRIGGER refuse",
+    ),
+    "postgresql": (
+        """CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE read_only_sql_transaction; END';
+        CREATE TRIGGER refuse BEFORE INSERT ON detector_result EXECUTE FUNCTION refuse()""",
+        "DROP FUNCTION refuse CASCADE",
+    ),
+}
+"""The statements that make each kind of database refuse results, and accept them again."""
 
 
 class ServerClock:
@@ -109,6 +123,8 @@ class SiteEvents:
                     EventKind.OUT_OF_MEMORY: self._fill_memory,
                     EventKind.READ_ONLY: self._make_replica,
                     EventKind.WRONG_PASSWORD: self._change_password,
+                    EventKind.PRODUCTS_READ_ONLY: self._lock_products,
+                    EventKind.RESULTS_READ_ONLY: self._refuse_results,
                 }[kind]
                 end = begin()
                 if end is not None:
@@ -137,6 +153,24 @@ class SiteEvents:
         def restore() -> None:
             elsewhere.rename(self._raws)
             self._disk.release()
+
+        return restore
+
+    def _lock_products(self) -> Callable[[], None]:
+        folder = Path(self._supervisor.settings.products)
+        mode = folder.stat().st_mode
+        folder.chmod(0)
+        return lambda: folder.chmod(mode)
+
+    def _refuse_results(self) -> Callable[[], None]:
+        results = open_results(self._supervisor.settings.results)
+        begin, end = REFUSALS[results.engine.dialect.name]
+        with results.engine.begin() as connection:
+            connection.exec_driver_sql(begin)
+
+        def restore() -> None:
+            with contextlib.closing(results), results.engine.begin() as connection:
+                connection.exec_driver_sql(end)
 
         return restore
 

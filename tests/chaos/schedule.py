@@ -76,6 +76,12 @@ class EventKind(StrEnum):
     WRONG_PASSWORD = "wrong_password"
     """Redis refuses requests for a while."""
 
+    PRODUCTS_READ_ONLY = "products_read_only"
+    """The folder of the products refuses all access for a while."""
+
+    RESULTS_READ_ONLY = "results_read_only"
+    """The results store answers, but refuses new results for a while."""
+
 
 MAX_EVENT_S = 3.0
 """Maximum duration of a site event [s]."""

@@ -123,8 +123,8 @@ spec:
         - {name: http, containerPort: 9090}
       startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 1, failureThreshold: 300}
       livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-      # A display stays in its Service during an outage of a store, because its pages report the outage.
-      readinessProbe: {httpGet: {path: {{ eq $role "display" | ternary "/healthz" "/readyz" }}, port: http}, periodSeconds: 5, timeoutSeconds: 3}
+      # Pods stay in their Services during an outage of a store: displays report it, and heads keep notifications.
+      readinessProbe: {httpGet: {path: {{ eq $role "display" | ternary "/healthz" "/startupz" }}, port: http}, periodSeconds: 5, timeoutSeconds: 3}
       resources: {{ toJson .values.resources }}
       securityContext: {{ include "rapid.locked" . }}
       volumeMounts:

@@ -13,7 +13,7 @@ spec:
       labels:
         severity: critical
       annotations:
-        summary: Redis does not respond, so nothing is processed.
+        summary: Redis does not respond or refuses writes, so nothing is processed.
         description: Check the Redis or Valkey server. If its node is lost and the pod does not start elsewhere, delete the node. When it is back, the head queues
           missing jobs again.
     - alert: RapidNoLeader
@@ -33,21 +33,29 @@ spec:
         summary: There are no live workers.
         description: Run rapid cluster status. Check whether nodes are full and whether the image starts.
     - alert: RapidStoreAway
-      expr: max by (source) (rapid_display_source_up{source!="board"}) == 0
+      expr: max by (source) (rapid_display_source_up{source=~"results store|products store|raws|calibs"}) == 0
       for: 1m
       labels:
         severity: critical
       annotations:
-        summary: The database or the products' store is unavailable, so there are no verdicts.
+        summary: The database or a store of files fails, so there are no verdicts.
         description: The display names the store and the reason. Jobs wait until it is back.
     - alert: RapidNoSummaries
-      expr: max(rapid_gathers_due) > 0 unless sum(increase(rapid_gather_run_seconds_count[5m])) > 0
-      for: 5m
+      expr: max(rapid_finding_wait_seconds{kind="no_gather"} or rapid_finding_wait_seconds{stage="summaries",source="summaries"}) >= 45
+      for: 0m
       labels:
         severity: critical
       annotations:
         summary: Exposures are waiting, but no gather makes their summaries.
         description: Check the gather pods and their logs.
+    - alert: RapidWorkStopped
+      expr: max by (stage) (rapid_finding_wait_seconds{kind=~"stopped|stuck_jobs",stage!="summaries",source!~"products store|raws|calibs"}) >= 60
+      for: 0m
+      labels:
+        severity: critical
+      annotations:
+        summary: A stage of the work has not advanced for a minute.
+        description: Run rapid status, which names the cause.
     - alert: RapidPoolStalled
       expr: max by (pool) (rapid_queue_jobs{class="current",pool!="build"}) > 0
       for: 5m
@@ -81,7 +89,7 @@ spec:
         summary: Newly certified calibs cannot be imported from the Butler, so the present ones stay in use.
         description: The log of the active publisher has the reason.
     - alert: RapidSlowGather
-      expr: histogram_quantile(0.9, sum by (le) (rate(rapid_arrival_to_gather_seconds_bucket[10m]))) > 60
+      expr: histogram_quantile(0.9, sum by (le) (rate(rapid_arrival_to_gather_seconds_bucket{pipeline!~"single_frame.*"}[10m]))) > 60
       for: 5m
       labels:
         severity: warning
@@ -105,7 +113,7 @@ spec:
         summary: There are failed jobs.
         description: Run rapid jobs failed and rapid jobs show JOB, then retry or discard them.
     - alert: RapidQuarantine
-      expr: sum(increase(rapid_raws_quarantined_total[10m])) > 10
+      expr: sum((rapid_raws_quarantined_total unless rapid_raws_quarantined_total offset 10m) or increase(rapid_raws_quarantined_total[10m])) > 10
       for: 0m
       labels:
         severity: warning

@@ -1,6 +1,6 @@
 """The health endpoints of a role (a service process, such as the head or a worker).
 
-They are ``/healthz`` (liveness), ``/readyz`` (readiness) and ``/metrics`` (Prometheus).
+They are ``/healthz`` (it lives), ``/startupz`` (it has started), ``/readyz`` (its stores work too) and ``/metrics``.
 """
 
 import asyncio
@@ -42,13 +42,20 @@ class HealthChecks:
 
 
 def make_health_app(health: HealthChecks) -> FastAPI:
-    """Return the web application with the three health endpoints and the role's additional routes."""
+    """Return the web application with the health endpoints and the role's additional routes."""
     app = FastAPI(title="rapid role", docs_url=None, redoc_url=None, openapi_url=None)
     app.add_middleware(FairQueue, n_slots=8)  # limits memory, because each request may have a body of megabytes
 
     @app.get("/healthz")
     async def alive() -> dict[str, str]:
         return {"status": "alive"}
+
+    @app.get("/startupz")
+    async def has_started(response: Response) -> dict[str, str]:
+        if not health.ready.is_set():
+            response.status_code = 503
+            return {"status": "starting"}
+        return {"status": "started"}
 
     @app.get("/readyz")
     async def is_ready(response: Response) -> dict[str, str]:
@@ -76,9 +83,9 @@ def make_health_app(health: HealthChecks) -> FastAPI:
     return app
 
 
-async def serve_health(health: HealthChecks, *, port: int, host: str) -> None:
-    """Serve the health endpoints until cancelled."""
-    server = HttpServer(make_health_app(health), host=host, port=port, log_level="warning", lifespan="off")
+async def serve_app(app: FastAPI, *, port: int, host: str) -> None:
+    """Serve a small application until cancelled."""
+    server = HttpServer(app, host=host, port=port, log_level="warning", lifespan="off")
     try:
         await server.serve()
     finally:

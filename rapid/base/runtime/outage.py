@@ -19,6 +19,7 @@ from weakref import WeakSet
 
 from rapid.base.runtime.backoff import backoff_delays, wait_for_event
 from rapid.base.runtime.lazy_modules import lazy_module
+from rapid.base.runtime.progress import Progress, Stage
 from rapid.errors import RapidError, StoreError
 
 if TYPE_CHECKING:
@@ -32,6 +33,9 @@ MAX_BACKOFF_S = 2.0
 
 It is short because each exposure passes through three processes (head, worker and gather), whose delays add up.
 """
+
+MAX_ATTEMPT_S = 10.0
+"""Time after which an attempt that has not failed is taken to work, because many tasks wait for events in theirs."""
 
 RESET_AFTER_S = 60.0
 """Time without errors after which the next error starts a new outage, even if no attempt has completed."""
@@ -54,11 +58,15 @@ class Outage:
         The error class that counts as an outage, for a task that can also fail in other ways.
     first_s, longest_s
         The initial and the maximum backoff [s].
+    stage
+        The stage of the work that the outage holds up.
 
     Attributes
     ----------
     n_failed
         Number of consecutive failed attempts.
+    progress
+        The record of these failures for the findings.
     """
 
     def __init__(
@@ -69,8 +77,10 @@ class Outage:
         errors: type[RapidError] = StoreError,
         first_s: float = INITIAL_BACKOFF_S,
         longest_s: float = MAX_BACKOFF_S,
+        stage: Stage = Stage.BACKGROUND,
     ) -> None:
         self.n_failed = 0
+        self.progress = Progress(stage, silence_s=max(MAX_ATTEMPT_S, 2 * longest_s))
         self._message = what
         self._stop = stop or asyncio.Event()
         self._errors = errors
@@ -81,6 +91,7 @@ class Outage:
     def record_success(self) -> None:
         """Record a success, which ends the outage and resets the backoff."""
         if self.n_failed:
+            self.progress.succeed()
             lasted_s = round(self._last_backoff_s - self._started_s, 1)
             _ongoing_outages[self._message].discard(self)
             if not self._is_logged_elsewhere():
@@ -100,6 +111,7 @@ class Outage:
                 structlog.get_logger().warning(self._message, error=error.message)
             _ongoing_outages[self._message].add(self)
         self.n_failed += 1
+        self.progress.fail(error, waited_s=time.monotonic() - self._started_s)
         await wait_for_event(self._stop, next(self._delays))
         self._last_backoff_s = time.monotonic()
 

@@ -5,6 +5,7 @@ folders ``cameras``, ``metrics`` and ``pipelines`` are then read like those that
 only at their first use.
 """
 
+import math
 import sys
 from functools import lru_cache
 from importlib.metadata import EntryPoint, distributions
@@ -12,6 +13,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
 
+from rapid.base.runtime.progress import Progress, Stage
 from rapid.errors import ConfigurationError, NotFoundError
 
 __all__ = [
@@ -33,6 +35,8 @@ ANALYSES = "rapid.analyses"  # analyses of a time span, run on request or for an
 ALERT_CHANNELS = "rapid.alert_channels"  # ways to send alert notifications
 DESTINATIONS = "rapid.destinations"  # external systems to which results are published
 GATHER_STEPS = "rapid.gather_steps"  # steps that run on the combined results of an exposure's detectors
+
+_unusable: dict[tuple[str, str], Progress] = {}
 
 
 @lru_cache(maxsize=1)
@@ -61,16 +65,27 @@ def load_entry(group: str, name: str) -> Any:
     ConfigurationError
         Raised if it cannot be imported.
     """
-    kind = "analysis" if group == ANALYSES else group.removeprefix("rapid.").removesuffix("s").replace("_", " ")
     entry = list_entry_points(group).get(name)
     if entry is None:
-        raise NotFoundError(kind, name, ", ".join(list_entry_points(group)))
+        raise NotFoundError(_name_kind(group), name, ", ".join(list_entry_points(group)))
     try:
-        return entry.load()
-    except Exception as error:
+        loaded = entry.load()
+    except (Exception, SystemExit) as error:
         # Not only ImportError, because a third-party module may raise any exception during its import.
-        message = f"cannot import {entry.value}: {type(error).__name__}: {error}"
-        raise ConfigurationError(f"{kind} {name}", message) from error
+        raise report_unusable(group, name, f"cannot import {entry.value}: {type(error).__name__}: {error}") from error
+    _unusable.pop((group, name), None)
+    return loaded
+
+
+def report_unusable(group: str, name: str, reason: str) -> ConfigurationError:
+    """Record for the findings that a plugin cannot be used, and return an error that says so."""
+    title = f"{_name_kind(group)} {name}"
+    _unusable.setdefault((group, name), Progress(Stage.PLUGINS, title, silence_s=math.inf)).fail(reason)
+    return ConfigurationError(title, reason)
+
+
+def _name_kind(group: str) -> str:
+    return "analysis" if group == ANALYSES else group.removeprefix("rapid.").removesuffix("s").replace("_", " ")
 
 
 @lru_cache(maxsize=4)

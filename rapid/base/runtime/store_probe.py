@@ -93,7 +93,11 @@ async def find_unavailable(probes: Sequence[StoreProbe]) -> StoreError | None:
         *(probe.check(wait_s=0.0 if probe.is_unresponsive else PROBE_TIMEOUT_S + 0.1) for probe in probes)
     )
     return next(
-        (StoreError(f"{probe.name}: {failure}") for probe, failure in zip(probes, failures, strict=True) if failure),
+        (
+            StoreError(f"{probe.name}: {failure}", store=probe.name)
+            for probe, failure in zip(probes, failures, strict=True)
+            if failure
+        ),
         None,
     )
 

@@ -16,8 +16,12 @@ from urllib.parse import SplitResult, urlsplit
 import redis.connection
 from redis.backoff import NoBackoff
 
+from rapid.base.runtime.rotated_logins import renew_login
 from rapid.errors import ConfigurationError
 from rapid.redaction import remember_url
+
+MAX_CONNECTIONS = 10_000
+"""Size of a client's pool. Each waiting call has a connection, and redis-py's default allows only 100."""
 
 SENTINEL_SUFFIX = "+sentinel"
 SENTINEL_PORT = 26379
@@ -60,6 +64,11 @@ def parse_redis_url(url: str) -> tuple[str, ...]:
     return urls
 
 
+def renew_redis_login(url: str) -> str:
+    """Return a URL with the login that its file has now."""
+    return renew_login(url, "RAPID_REDIS_URL_FILE")
+
+
 def open_client(redis_package: ModuleType, url: str, **options: Any) -> Any:
     """Return a client for a URL of one server, or of Sentinels.
 
@@ -70,7 +79,8 @@ def open_client(redis_package: ModuleType, url: str, **options: Any) -> Any:
     **options
         Options for the package's client. The client sends each command once, and the caller handles retries.
     """
-    options |= {"retry": redis_package.retry.Retry(NoBackoff(), 0)}
+    options |= {"retry": redis_package.retry.Retry(NoBackoff(), 0), "max_connections": MAX_CONNECTIONS}
+    url = renew_redis_login(url)
     if "protocol" in options:  # redis-py would let the URL override the caller's RESP version
         url = re.sub(r"(?<=[?&])protocol=\d*&?", "", url)
     parts = _split(url)
@@ -85,6 +95,8 @@ def open_client(redis_package: ModuleType, url: str, **options: Any) -> Any:
         "socket_connect_timeout": SENTINEL_TIMEOUT_S,
         "retry": options["retry"],
     }
+    tls_options = {name: value for name, value in server_options.items() if tls and name.startswith("ssl_")}
+    sentinel_options = tls_options | sentinel_options
     return redis_package.sentinel.Sentinel(hosts, sentinel_kwargs=sentinel_options | tls).master_for(
         service, **server_options, **options, **tls
     )

@@ -52,6 +52,11 @@ class Leadership:
         self._lease_remaining_s = 0.0
         """Remaining time of the lease, whoever holds it, in real seconds. A replay's clock may run faster."""
         self._held_until_s = 0.0
+        self._knows_other_leader = False
+
+    def may_be_leader(self) -> bool:
+        """Return False only if the last answer of Redis has named another leader. This works while Redis does not."""
+        return not self._knows_other_leader
 
     def is_held(self) -> bool:
         """Return whether this process is the leader now, by its own monotonic clock. This is thread-safe."""
@@ -98,4 +103,5 @@ class Leadership:
             self._holder_id, ttl_ms=self._ttl_ms, token=token, role=self._role
         )
         self._held_until_s = sent_s + LEASE_SAFETY_FRACTION * self._lease_remaining_s if granted_token else 0.0
+        self._knows_other_leader = not granted_token
         return granted_token

@@ -19,7 +19,7 @@ from redis.exceptions import (
 from redis.exceptions import ConnectionError as RedisConnectionError
 from redis.exceptions import TimeoutError as RedisTimeoutError
 
-from rapid.errors import BadRecordError, LeaseLostError, NotFoundError, RefusedError, StoreError
+from rapid.errors import BadRecordError, LeaseLostError, NotFoundError, RefusedError, Store, StoreError
 
 FAILOVER_ERRORS = (RedisConnectionError, RedisTimeoutError, ReadOnlyError, ClusterDownError)
 """Errors of a server that is down, starting, demoted or partitioned, so that another one may have taken over."""
@@ -70,4 +70,8 @@ def as_rapid_error(error: RedisError | UnicodeError) -> Exception:
         if code == "expired":
             return RefusedError(f"{detail}: its batch has expired from the job queue", reason=code)
         return RefusedError(detail, reason=code)
-    return StoreError(f"Redis: {text}", error=type(error).__name__, store="board")
+    if isinstance(error, OutOfMemoryError):
+        text = f"its memory is full ({text.rstrip('.')})"
+    elif text.startswith("MISCONF"):
+        text = f"it cannot write to its disk ({text.rstrip('.')})"
+    return StoreError(f"Redis: {text}", error=type(error).__name__, store=Store.REDIS)

@@ -16,23 +16,11 @@ N_EVENTS_SEARCHED = 2000
 
 MAX_ERRORS_SHOWN = 5
 
-NO_HEAD = "no head is running, so new raws are not found; start one with `rapid up` or `rapid head`"
 
-OVERDUE_MS = 60_000
-"""Time after which an unclaimed gather (the summarizing of an exposure) is overdue [ms]. A restart takes less."""
-
-NO_GATHER = "no gather responds, so no verdict is final; restart `rapid up`, or start one with `rapid gather`"
-
-
-def count_overdue_summaries(prefix: str, status: JobQueueStatus) -> RedisOperation[int]:
-    """Return the number of summaries whose gather is overdue; 0 while any gather is running, however slowly."""
-    if status.gathers_running or not status.gathers_due:
-        return 0
-    return int((yield Command(("ZCOUNT", f"{prefix}gathers", "-inf", status.now_ms - OVERDUE_MS))))
-
-
-def explain_waiting_jobs(prefix: str, status: JobQueueStatus) -> RedisOperation[list[str]]:
-    """Return a sentence for each reason why jobs wait; none if no job does."""
+def explain_waiting_jobs(
+    prefix: str, status: JobQueueStatus, *, only_faults: bool = False
+) -> RedisOperation[list[str]]:
+    """Return a sentence for each reason why jobs wait. With ``only_faults``, leave out that they wait for their turn."""
     reasons = []
     pools_with_workers = {
         pool for worker in status.workers if worker.state != "silent" for pool in worker.pools.split(",")
@@ -48,6 +36,8 @@ def explain_waiting_jobs(prefix: str, status: JobQueueStatus) -> RedisOperation[
             reasons.append(
                 "in mode waiting, workers take no backlog; `rapid control set worker_mode=consuming` changes that"
             )
+        elif only_faults:
+            continue
         elif queue.parked:
             reasons.append(f"jobs of pool {queue.pool} are reserved for the workers of their detectors")
         else:

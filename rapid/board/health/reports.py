@@ -1,62 +1,89 @@
-"""The processes' reports about unavailable stores (databases and disks), for the display and `rapid status`.
+"""The processes' reports about work that waits or fails, and what the job queue itself shows of that.
 
-A process repeats its report while the outage lasts, so the report of a process that has died expires by itself.
+A process repeats its report while it has one, so the report of a process that has died expires by itself.
 """
 
 import json
-from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from collections.abc import Sequence
+from dataclasses import asdict, dataclass, replace
 
+from rapid.base.runtime.progress import Stage, StageReport
+from rapid.board.dispatch.library import call_function
+from rapid.board.dispatch.models import JobQueueStatus
 from rapid.board.dispatch.redis_operation import Command, RedisOperation, decode_pairs, to_json
+from rapid.board.dispatch.replies import decode_status
 
 REPORT_TTL_S = 10
 """Time for which a report is valid. Processes repeat it three times within this time."""
 
+OVERDUE_MS = 60_000
+"""Time after which a summary that no gather has claimed is overdue [ms]. A restart takes less."""
 
-@dataclass(frozen=True, slots=True)
-class UnavailableStore:
-    """An unavailable store, the processes that report it, and the reason that one of them gives."""
+RECEIVER_PREFIX = "alert receiver"
+"""How the source of a report about a receiver of alerts begins."""
 
-    name: str
-    processes: tuple[str, ...]
-    reason: str
-
-    @property
-    def text(self) -> str:
-        """The reason, with the processes that report it."""
-        more_suffix = f" and {len(self.processes) - 1} more" if len(self.processes) > 1 else ""
-        return f"{self.reason} (seen by {self.processes[0]}{more_suffix})"
+_KEY = "silent_stores"
+_CHECK_FIELD = "check of writes"
 
 
-def report_unavailable_stores(
-    prefix: str, process: str, reasons: Mapping[str, str], *, ttl_s: int = REPORT_TTL_S
+@dataclass(frozen=True)
+class WorkState:
+    """What Redis has about the work of all processes. Summaries are overdue only while no gather is running."""
+
+    status: JobQueueStatus
+    reports: Sequence[StageReport]
+    n_overdue_summaries: int
+
+
+def put_reports(
+    prefix: str, process: str, reports: Sequence[StageReport], *, ttl_s: int = REPORT_TTL_S
 ) -> RedisOperation[None]:
-    """Replace a process's report with ``reasons``, which are keyed by store name. An empty mapping withdraws it.
-
-    A command that cannot repeat its report gives a longer ``ttl_s``.
-    """
-    key = f"{prefix}silent_stores"
-    if not reasons:
+    """Replace the reports of a process. A command that cannot repeat them gives a longer ``ttl_s``."""
+    key = prefix + _KEY
+    if not reports:
         yield Command(("HDEL", key, process))
         return
     now_s, _ = yield Command(("TIME",))
-    yield Command(("HSET", key, process, to_json({"at_s": int(now_s), "reasons": reasons, "ttl_s": ttl_s})))
+    reasons = {report.source: report.error for report in reports if report.source}  # Version 0.7.0 reads these.
+    document = {"at_s": int(now_s), "ttl_s": ttl_s, "reasons": reasons, "stages": list(map(asdict, reports))}
+    yield Command(("HSET", key, process, to_json(document)))
     # The key lives as long as its longest report. GT alone would not give a new key an expiry.
     yield Command(("EXPIRE", key, ttl_s, "NX"))
     yield Command(("EXPIRE", key, ttl_s, "GT"))
 
 
-def read_unavailable_stores(prefix: str) -> RedisOperation[list[UnavailableStore]]:
-    """Return the stores that some process currently reports as unavailable."""
-    keys_and_values = yield Command(("HGETALL", f"{prefix}silent_stores"))
+def check_writes(prefix: str) -> RedisOperation[None]:
+    """Fail if Redis refuses reports, as when its memory or its disk is full. Their absence then means nothing."""
+    yield Command(("HSET", prefix + _KEY, _CHECK_FIELD, to_json({"at_s": 0, "reasons": {}})))
+    yield Command(("HDEL", prefix + _KEY, _CHECK_FIELD))
+
+
+def read_reports(prefix: str) -> RedisOperation[list[StageReport]]:
+    """Return the present reports of all processes."""
+    keys_and_values = yield Command(("HGETALL", prefix + _KEY))
     if not keys_and_values:
         return []
     now_s, _ = yield Command(("TIME",))
-    reports: Iterable[tuple[bytes, bytes]] = sorted(decode_pairs(keys_and_values).items())
-    by_store: dict[str, dict[str, str]] = {}
-    for process, text in reports:
-        report = json.loads(text)
-        if abs(int(now_s) - report["at_s"]) <= report.get("ttl_s", REPORT_TTL_S):
-            for name, reason in report["reasons"].items():
-                by_store.setdefault(name, {})[process.decode()] = reason
-    return [UnavailableStore(name, tuple(reasons), next(iter(reasons.values()))) for name, reasons in by_store.items()]
+    reports = []
+    for process, text in sorted(decode_pairs(keys_and_values).items()):
+        document = json.loads(text)
+        if abs(int(now_s) - document["at_s"]) > document.get("ttl_s", REPORT_TTL_S):
+            continue
+        stages = [StageReport(**fields) for fields in document.get("stages", ())]
+        stages = stages or [_convert_reason(name, reason) for name, reason in document["reasons"].items()]
+        reports += [replace(report, process=process.decode()) for report in stages]
+    return reports
+
+
+def _convert_reason(name: str, reason: str) -> StageReport:
+    """Return the report for an unavailable store of version 0.7.0, which does not say for how long."""
+    return StageReport(Stage.DELIVERY if name.startswith(RECEIVER_PREFIX) else Stage.JOBS, REPORT_TTL_S, name, reason)
+
+
+def read_work(prefix: str) -> RedisOperation[WorkState]:
+    """Return the state of the work."""
+    status = decode_status((yield call_function("status", prefix)))
+    n_overdue = 0
+    if status.gathers_due and not status.gathers_running:
+        n_overdue = yield Command(("ZCOUNT", f"{prefix}gathers", "-inf", status.now_ms - OVERDUE_MS))
+    return WorkState(status, (yield from read_reports(prefix)), int(n_overdue))

@@ -4,12 +4,14 @@ A camera definition names its format (``raw_format``; default ``fits``). Package
 group ``rapid.formats``; docs/howto/payloads.md has a short example.
 """
 
+import time
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any, ClassVar, Protocol
 
-from rapid.base.runtime.plugins import FORMATS, list_entry_points, load_entry
+from rapid.base.runtime.guard import Guard, PluginError
+from rapid.base.runtime.plugins import FORMATS, list_entry_points, load_entry, report_unusable
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
@@ -19,7 +21,7 @@ from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, parse_raw_name
 from rapid.definitions.exposure.reader import read_info, read_parts
 from rapid.definitions.exposure.translate import merge_headers
-from rapid.errors import ConfigurationError, RapidError
+from rapid.errors import RapidError
 
 __all__ = ["FitsFormat", "RawFormat", "RawMetadata", "format_names", "load_format"]
 
@@ -106,6 +108,10 @@ class FitsFormat:
         )
 
 
+_guards: dict[type, Guard] = {}
+"""The guard of each format of another package."""
+
+
 @lru_cache(maxsize=16)
 def load_format(name: str) -> RawFormat:
     """Return a format by name.
@@ -122,8 +128,36 @@ def load_format(name: str) -> RawFormat:
     instance: RawFormat = load_entry(FORMATS, name)()
     missing = [attribute for attribute in ("reads_whole", "parse_name", "read") if not hasattr(instance, attribute)]
     if missing:
-        raise ConfigurationError(f"format {name}", f"{type(instance).__name__} lacks {', '.join(missing)}")
+        raise report_unusable(FORMATS, name, f"{type(instance).__name__} lacks {', '.join(missing)}")
+    _guards[type(instance)] = Guard(f"format {name}", instance)
     return instance
+
+
+def read_guarded(raw_format: RawFormat, data: Any, *, uri: str, camera: Camera | None) -> RawMetadata:
+    """Return the metadata of a raw. Raise `PluginError` if another package's format fails or hangs."""
+    guard = _guards.get(type(raw_format))
+    if guard is None:
+        return raw_format.read(data, uri=uri, camera=camera)
+
+    started_s = time.monotonic()
+    try:
+        metadata = guard.call(raw_format.read, data, uri=uri, camera=camera)
+    except (PluginError, OSError) as error:
+        guard.progress.fail(error, waited_s=time.monotonic() - started_s)
+        raise
+    guard.progress.succeed()
+    return metadata
+
+
+def _parse_name_guarded(raw_format: RawFormat, path: str) -> RawName | None:
+    guard = _guards.get(type(raw_format))
+    if guard is None:
+        return raw_format.parse_name(path)
+    try:
+        return guard.call(raw_format.parse_name, path)
+    except PluginError as error:
+        guard.progress.fail(f"{path}: {error.message}")
+        return None
 
 
 def format_names() -> tuple[str, ...]:
@@ -146,7 +180,7 @@ def _formats(camera: Camera | None) -> Iterator[RawFormat]:
 def parse_name(path: str, camera: Camera | None = None) -> RawName | None:
     """Return the metadata in the path of a raw of one camera, or of any; None if it is not the name of a raw."""
     for raw_format in _formats(camera):
-        name = raw_format.parse_name(path)
+        name = _parse_name_guarded(raw_format, path)
         if name is not None:
             return name
     return None
@@ -157,5 +191,6 @@ def choose_format(uri: str, camera: Camera | None = None) -> RawFormat:
     if camera is not None:
         return load_format(camera.raw_format)
     return next(
-        (raw_format for raw_format in _formats(None) if raw_format.parse_name(uri) is not None), load_format(FITS)
+        (raw_format for raw_format in _formats(None) if _parse_name_guarded(raw_format, uri) is not None),
+        load_format(FITS),
     )

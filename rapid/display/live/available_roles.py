@@ -10,8 +10,8 @@ from datetime import UTC, datetime
 import structlog
 
 from rapid.board.dispatch.models import JobQueueStatus
-from rapid.board.dispatch.waiting import count_overdue_summaries
 from rapid.board.dispatch.worker_stats import count_starting_workers
+from rapid.board.health.reports import read_work
 from rapid.board.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
 from rapid.board.next_visit.store import get_announced
 from rapid.display.headline import AvailableRoles
@@ -90,7 +90,8 @@ async def poll_available_roles(reader: EventReader) -> None:
     grace_period = StartupGracePeriod()
     while True:
         try:
-            status = await reader.query_redis(reader.job_queue.status())
+            work = await reader.query_redis(reader.job_queue.execute(read_work))
+            status, n_overdue = work.status, work.n_overdue_summaries
             supervisors = await reader.query_results(
                 lambda: operations_store.supervisors(camera, now=datetime.now(UTC))
             )
@@ -103,7 +104,6 @@ async def poll_available_roles(reader: EventReader) -> None:
                 status, n_starting=n_starting, n_supervised=n_supervised, now_s=time.monotonic()
             ):
                 supervisors = []
-            n_overdue = await reader.query_redis(reader.job_queue.execute(count_overdue_summaries, status))
             reader.set_available_roles(available_roles(status, supervisors, n_starting=n_starting, n_overdue=n_overdue))
             visits = await reader.query_redis(reader.job_queue.execute(get_announced, N_ANNOUNCED_VISITS))
             reader.set_announced_visits(make_schedule(visits, queue_now_ms=status.now_ms, now=datetime.now(UTC)))

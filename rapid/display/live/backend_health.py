@@ -1,26 +1,26 @@
 """Monitor the availability of the display's backends: Redis and the stores.
 
-The display checks Redis and the results store itself, and reads what other processes report about their stores.
+The display checks Redis and the results store itself, and reads the findings about the work of the other roles.
 """
 
 import asyncio
-import contextlib
 from collections.abc import Awaitable
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from typing import TypeVar
 
-from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.base.runtime.store_probe import PROBE_TIMEOUT_S, StoreProbe
 from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.unavailable_stores import read_unavailable_stores
+from rapid.board.health.findings import Finding, FindingKind
+from rapid.board.health.reader import HealthReader
+from rapid.board.health.reports import RECEIVER_PREFIX
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
 from rapid.display.models import BackendHealth
-from rapid.errors import StoreError
+from rapid.errors import Store, StoreError
 from rapid.stores.results.store import ResultsStore
 
 T = TypeVar("T")
 
-REDIS_BACKEND, RESULTS_BACKEND = "board", "results store"
+REDIS_BACKEND, RESULTS_BACKEND = Store.REDIS.value, Store.RESULTS.value
 """The names under which the API and the metrics report Redis and the results store."""
 
 CHECK_INTERVAL_S = 2.0
@@ -31,7 +31,7 @@ class BackendMonitor:
     """Tracks which backends are available, and sends each change to the browsers."""
 
     def __init__(self, job_queue: AsyncJobQueue, results: ResultsStore, broadcaster: EventBroadcaster) -> None:
-        self._job_queue = job_queue
+        self._health_reader = HealthReader(job_queue.connection.url, job_queue.instrument)
         self._broadcaster = broadcaster
         self.results_probe = StoreProbe(RESULTS_BACKEND, results.ping)
         self.checked_backends: dict[str, BackendHealth] = {}
@@ -40,7 +40,7 @@ class BackendMonitor:
 
     @property
     def backends(self) -> list[BackendHealth]:
-        """The backends that the display checks itself, and the stores that other processes report as unavailable."""
+        """The backends that the display checks itself, and the sources of findings."""
         failed_backends = {name: backend for name, backend in self.checked_backends.items() if not backend.is_up}
         return list((self.checked_backends | self._reported_by_others | failed_backends).values())
 
@@ -86,29 +86,33 @@ class BackendMonitor:
         finally:
             if self._redis_check is not None:
                 self._redis_check.cancel()
+            await self._health_reader.close()
 
     async def _check_redis(self) -> None:
-        unavailable_stores = []
-        try:
-            with contextlib.suppress(StoreError):
-                async with reply_timeout(PROBE_TIMEOUT_S):
-                    unavailable_stores = await self.call(
-                        REDIS_BACKEND, self._job_queue.execute(read_unavailable_stores)
-                    )
-        except TimeoutError:
-            self.record(REDIS_BACKEND, f"no answer within {PROBE_TIMEOUT_S:g} s")
-        reported_backends = {
-            store.name: self._reported_by_others.get(store.name) or _make_backend_health(store.name, store.text)
-            for store in unavailable_stores
-        }
-        if reported_backends != self._reported_by_others:
-            self._reported_by_others = reported_backends
+        health = await self._health_reader.read(timeout_s=PROBE_TIMEOUT_S)
+        self.record(REDIS_BACKEND, None if health.state else health.redis_error)
+
+        reported = {}
+        for finding in filter(_needs_banner, health.findings):
+            earlier = self._reported_by_others.get(finding.source)
+            since = earlier.since if earlier else datetime.now(UTC) - timedelta(seconds=finding.waited_s)
+            reported[finding.source] = BackendHealth(
+                name=finding.source, is_up=False, since=since, reason=finding.cause, message=finding.text
+            )
+        if reported != self._reported_by_others:
+            self._reported_by_others = reported
             self._broadcast_health()
 
     def _broadcast_health(self) -> None:
         self._broadcaster.publish(
             ServerSentEvent.make("sources", {"sources": [backend.model_dump(mode="json") for backend in self.backends]})
         )
+
+
+def _needs_banner(finding: Finding) -> bool:
+    """Return whether every page must show a finding. The others have a headline or a stored alert."""
+    is_stoppage = finding.kind is FindingKind.STOPPED or finding.source in set(Store)
+    return is_stoppage or finding.source.startswith(RECEIVER_PREFIX)
 
 
 def _make_backend_health(name: str, reason: str | None) -> BackendHealth:

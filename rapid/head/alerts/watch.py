@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import itertools
+import math
 import time
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -14,13 +15,16 @@ import structlog
 from rapid.alerts.exposures import AlertExposure, has_no_results, read_history
 from rapid.alerts.monitor import AlertMonitor
 from rapid.alerts.rules import AlertRule, SystemValue
+from rapid.base.runtime.progress import Progress, Stage, list_reports
 from rapid.base.runtime.tasks import run_until_first_ends
 from rapid.base.text.plain_text import one_line
 from rapid.board.dispatch.data_loss import read_data_loss
 from rapid.board.dispatch.event_feed import EventSubscription
 from rapid.board.dispatch.memory import read_memory
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
-from rapid.board.dispatch.waiting import count_overdue_summaries
+from rapid.board.health.findings import LASTING_S, FindingKind, list_findings
+from rapid.board.health.reports import WorkState, read_work
+from rapid.board.health.system_values import measure_findings
 from rapid.board.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
 from rapid.board.next_visit.store import get_announced
 from rapid.board.requests.errors import QueueFullError
@@ -38,8 +42,6 @@ from rapid.head.alerts.arrivals import (
 )
 from rapid.head.alerts.external_values import ExternalValueReader
 from rapid.head.alerts.settings import AlertSettings
-from rapid.head.alerts.stuck_jobs import StuckJobs
-from rapid.head.alerts.stuck_nights import StuckNights
 from rapid.head.alerts.system_values import (
     MAX_ALARM_AGE,
     measure_absent_kinds,
@@ -54,7 +56,6 @@ from rapid.head.services.protocol import LeaderContext, LeaderService
 from rapid.stores.alerts.models import Alert, AlertCondition, Reading
 from rapid.stores.alerts.night_state import NIGHT_STATE, NightStateStore
 from rapid.stores.alerts.store import RESEND_WINDOW, AlertStore
-from rapid.stores.results.due import DueStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.retention.space import DiskForecast
 
@@ -65,6 +66,14 @@ RETRY_DELAY_S = 10.0
 
 N_MEASUREMENTS_PER_FORECAST = 120
 """Number of measurements of the system after which the stores are measured again, which is ten minutes by default."""
+
+ARRIVAL_VALUES = (
+    SystemValue.CADENCES_SINCE_LAST_IMAGE,
+    SystemValue.N_MISSING_EXPOSURES,
+    SystemValue.N_ABSENT_DETECTOR_KINDS,
+    SystemValue.N_UNANNOUNCED_EXPOSURES,
+)
+"""The values that blame the camera or its transfer for raws that the head has not seen."""
 
 N_RECENT_SUMMARIES = 20
 """Number of most recently stored summaries that a new leader reads."""
@@ -92,9 +101,10 @@ class AlertService(LeaderService):
             context.camera.name, settings.rules, self._add_value, telemetry=settings.telemetry, kafka=settings.kafka
         )
         self._arrivals = ArrivalTracker()
-        self._stuck_nights = StuckNights()
-        self._stuck_jobs = StuckJobs()
+        self._refused_raws = Progress(Stage.JOBS, silence_s=math.inf)
+        """New raws that get no job, because their camera's definition no longer holds."""
         self._n_unreadable = 0
+        self._arrivals_known_s = 0.0
         self._worker_start_deadline_s = time.monotonic() + settings.worker_start_timeout_s
         self._stored_conditions: list[AlertCondition] | None = None
         self._severities: dict[str, tuple[str, bool]] = {}
@@ -120,6 +130,8 @@ class AlertService(LeaderService):
             except Exception:
                 log.exception("alerts failed")  # the head's other work must go on
                 await asyncio.sleep(RETRY_DELAY_S)
+            finally:
+                self._refused_raws.clear()
 
     async def _restore(self) -> None:
         now, rules = datetime.now(UTC), self._settings.rules
@@ -197,7 +209,6 @@ class AlertService(LeaderService):
         """Count arrivals and failures; return the batches whose summaries have changed."""
         changed: dict[BatchKey, None] = {}
         for event in events:
-            self._stuck_jobs.add_event(event, datetime.now(UTC))
             if event.kind is EventKind.RAW_QUARANTINED:
                 code, reason, uri = (event.data.get(name) for name in ("code", "reason", "uri"))
                 if await self._count_unreadable(code, reason, uri):
@@ -218,7 +229,7 @@ class AlertService(LeaderService):
                 arriving_exposure = self._recent_exposures.find(key.exposure_id)
                 if arriving_exposure and arriving_exposure.stamp and not arriving_exposure.stamp.is_archival:
                     self._arrivals.add_exposure(datetime.now(UTC))
-                    self._stuck_jobs.add_accepted_raw()
+                    self._refused_raws.clear()
             elif event.kind in {EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED}:
                 changed[key] = None
         return list(changed)
@@ -233,7 +244,7 @@ class AlertService(LeaderService):
         if uri and len(self._camera.detectors) == 1:
             reason = f"{one_line(extract_file_name(str(uri)))}: {reason}"
         if code == ChangedAmplifiersError.code:
-            self._stuck_jobs.add_refused_raw(str(reason))
+            self._refused_raws.fail(str(reason), uri, waited_s=LASTING_S[FindingKind.STUCK_JOBS])
         else:
             self._set_unreadable(self._n_unreadable + 1, reason)
         return True
@@ -267,14 +278,8 @@ class AlertService(LeaderService):
         started_ms, can_query_config = await self._job_queue.now_ms(), True
         while True:
             now = datetime.now(UTC)
-            status = await self._job_queue.status()
-            n_workers = len(status.workers)
-            if n_workers or time.monotonic() >= self._worker_start_deadline_s:
-                self._worker_start_deadline_s = 0.0
-                self._set_system_value(SystemValue.N_WORKERS, n_workers)
-                self._set_system_value(
-                    SystemValue.N_OVERDUE_SUMMARIES, await self._job_queue.execute(count_overdue_summaries, status)
-                )
+            work = await self._job_queue.execute(read_work)
+            is_stopped = self._measure_work(work, now)
             if can_query_config:
                 can_query_config = False  # stays False if CONFIG is refused, as by managed Redis services
                 with contextlib.suppress(StoreError):
@@ -284,45 +289,66 @@ class AlertService(LeaderService):
                     can_query_config = True
             data_loss = measure_data_loss(await self._job_queue.execute(read_data_loss), now)
             self._monitor.engine.set_system_value(SystemValue.N_RECENT_DATA_LOSSES, {"": data_loss})
-            self._monitor.engine.set_system_value(SystemValue.N_STUCK_JOBS, {"": self._stuck_jobs.measure(now)})
+
+            if is_stopped:  # Raws may have arrived unseen, so the camera must not be blamed, also for a moment after.
+                self._arrivals_known_s = time.monotonic() + self._settings.startup_grace_s
             if time.monotonic() >= grace_end_s:
                 await self._read_night_state()  # in case its event was lost
-                visits = await self._job_queue.execute(get_announced, N_ANNOUNCED_VISITS)
-                self._monitor.update_cadences_since_last_image(
-                    now,
-                    arrived_at=self._arrivals.last_at,
-                    visits=make_schedule(visits, queue_now_ms=status.now_ms, now=now),
-                )
-                # Skip the visits that were announced before this head started: an earlier head may have received
-                # their raws, so they would be reported as missing by mistake.
-                missing = await self._missing_exposure_finder.measure(
-                    now, [announcement for announcement in visits if announcement[1] >= started_ms]
-                )
-                self._monitor.engine.set_system_value(SystemValue.N_MISSING_EXPOSURES, {"": missing})
-                absent = measure_absent_kinds(
-                    self._camera, self._recent_exposures.all(), now, missing_after_s=self._settings.missing_after_s
-                )
-                self._monitor.engine.set_system_value(SystemValue.N_ABSENT_DETECTOR_KINDS, {"": absent})
-                unannounced = measure_lost_notifications(self._context.settings.buckets, now)
-                self._monitor.engine.set_system_value(SystemValue.N_UNANNOUNCED_EXPOSURES, {"": unannounced})
-                rule_errors = [
-                    f"{rule}: {reason}" for rule, reason in sorted(self._external_reader.errors_by_rule.items())
-                ]
-                self._set_system_value(SystemValue.N_RULES_WITHOUT_DATA, len(rule_errors), "; ".join(rule_errors)[:400])
-                self._monitor.engine.set_system_value(
-                    SystemValue.N_SENSORS_IN_ONE_SERIES, self._external_reader.read_mixed_sensors(now)
-                )
-                due = await asyncio.to_thread(DueStore(self._results.engine).list_due, self._camera.name)
-                stuck = self._stuck_nights.measure(due, now)
-                self._monitor.engine.set_system_value(SystemValue.N_STUCK_NIGHTS, {"": stuck})
-                alarms = await asyncio.to_thread(read_trend_alarms, self._results, self._camera.name, now)
-                # Processing archival calibrations raises alarms now for nights long past. Ignore those nights.
-                if self._settings.max_exposure_age_s is not None:
-                    first_day = self._camera.day_obs_at(now - MAX_ALARM_AGE)
-                    alarms = {day: reading for day, reading in alarms.items() if int(day) >= first_day}
-                self._monitor.engine.set_system_value(SystemValue.N_TREND_ALARMS, alarms)
+                await self._measure_arrivals(now, queue_now_ms=work.status.now_ms, started_ms=started_ms)
+                await self._measure_sources(now)
             await self._evaluate()
             await asyncio.sleep(self._settings.measure_interval_s)
+
+    def _measure_work(self, work: WorkState, now: datetime) -> bool:
+        """Pass the findings to the rules, and return whether new raws may be held up on our side."""
+        findings = list_findings(work, list_reports())
+        for name, readings in measure_findings(findings, now).items():
+            if name is not SystemValue.N_SYSTEM_FAULTS:  # The publisher sends that alert, which needs no store.
+                self._monitor.engine.set_system_value(name, readings)
+
+        n_workers = len(work.status.workers)
+        if n_workers or time.monotonic() >= self._worker_start_deadline_s:
+            self._worker_start_deadline_s = 0.0
+            self._set_system_value(SystemValue.N_WORKERS, n_workers)
+        return any(finding.kind in {FindingKind.SHARED_STORE, FindingKind.STOPPED} for finding in findings)
+
+    async def _measure_arrivals(self, now: datetime, *, queue_now_ms: int, started_ms: int) -> None:
+        engine = self._monitor.engine
+        if time.monotonic() < self._arrivals_known_s:
+            for name in ARRIVAL_VALUES:
+                engine.set_system_value(name, {})
+            return
+
+        visits = await self._job_queue.execute(get_announced, N_ANNOUNCED_VISITS)
+        self._monitor.update_cadences_since_last_image(
+            now, arrived_at=self._arrivals.last_at, visits=make_schedule(visits, queue_now_ms=queue_now_ms, now=now)
+        )
+        # Skip the visits that were announced before this head started: an earlier head may have received
+        # their raws, so they would be reported as missing by mistake.
+        missing = await self._missing_exposure_finder.measure(
+            now, [announcement for announcement in visits if announcement[1] >= started_ms]
+        )
+        engine.set_system_value(SystemValue.N_MISSING_EXPOSURES, {"": missing})
+        absent = measure_absent_kinds(
+            self._camera, self._recent_exposures.all(), now, missing_after_s=self._settings.missing_after_s
+        )
+        engine.set_system_value(SystemValue.N_ABSENT_DETECTOR_KINDS, {"": absent})
+        unannounced = measure_lost_notifications(self._context.settings.buckets, now)
+        engine.set_system_value(SystemValue.N_UNANNOUNCED_EXPOSURES, {"": unannounced})
+
+    async def _measure_sources(self, now: datetime) -> None:
+        """Measure the sources of the rules' data, and the trends."""
+        engine = self._monitor.engine
+        rule_errors = [f"{rule}: {reason}" for rule, reason in sorted(self._external_reader.errors_by_rule.items())]
+        self._set_system_value(SystemValue.N_RULES_WITHOUT_DATA, len(rule_errors), "; ".join(rule_errors)[:400])
+        engine.set_system_value(SystemValue.N_SENSORS_IN_ONE_SERIES, self._external_reader.read_mixed_sensors(now))
+
+        alarms = await asyncio.to_thread(read_trend_alarms, self._results, self._camera.name, now)
+        # Processing archival calibrations raises alarms now for nights long past. Ignore those nights.
+        if self._settings.max_exposure_age_s is not None:
+            first_day = self._camera.day_obs_at(now - MAX_ALARM_AGE)
+            alarms = {day: reading for day, reading in alarms.items() if int(day) >= first_day}
+        engine.set_system_value(SystemValue.N_TREND_ALARMS, alarms)
 
     async def _measure_disks(self) -> None:
         """Measure the disks in a separate task, because a hanging network disk must not block the other alerts."""

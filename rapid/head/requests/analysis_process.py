@@ -21,7 +21,6 @@ from payloads.analyses import Report, load_analysis
 from payloads.figures import encode_figure
 from payloads.mount.metrics import AxisSamples, HexapodSamples
 from rapid.base.runtime.line_process import serve_lines
-from rapid.base.text.json_text import replace_non_finite
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.plain_text import format_error_message, spreadsheet_safe_cell
 from rapid.base.text.validation_errors import describe_error
@@ -29,6 +28,7 @@ from rapid.board.requests.answers import AnalysisAnswer
 from rapid.board.requests.errors import to_request_fault
 from rapid.board.requests.models import SERIES_CONFIG_KEY, RequestFault
 from rapid.definitions.exposure.times import day_obs_at, tai_to_utc
+from rapid.definitions.metric_values import convert_metrics
 from rapid.definitions.telemetry import SeriesName, describe_mixed_sensors
 from rapid.errors import BadRequestError, PayloadError, RapidError
 from rapid.head.requests.analysis_messages import FAILURE_CODE, AnalysisTask
@@ -138,9 +138,18 @@ def run_analysis(task: AnalysisTask) -> AnalysisAnswer:
         products.put(plots[name], encode_figure(figure, dpi=110), content_type="image/png")
     for name, columns in report.tables.items():
         products.put(tables[name], _to_csv(columns), content_type="text/csv")
-    numbers = {name: replace_non_finite(np.asarray(value).tolist()) for name, value in report.numbers.items()}
+    numbers = {name: _convert_number(name, value) for name, value in report.numbers.items()}
     text = " ".join((*span.warnings.values(), report.text))
     return AnalysisAnswer(text=text[:MAX_REPORT_TEXT_LENGTH], numbers=numbers, plots=plots, tables=tables)
+
+
+def _convert_number(name: str, value: Any) -> Any:
+    """Convert a value of a report as a metric is converted. Unlike a metric, it may also be a list or a mapping."""
+    if isinstance(value, Mapping):
+        return {str(key): _convert_number(name, item) for key, item in value.items()}
+    if isinstance(value, list | tuple) or getattr(value, "ndim", 0) > 0:
+        return [_convert_number(name, item) for item in value]
+    return convert_metrics({name: value})[name]
 
 
 def _validate_settings(analysis: Callable[..., Report], task: AnalysisTask) -> dict[str, Any]:

@@ -4,6 +4,7 @@ from rapid.head.alerts.watch import AlertService
 from rapid.head.calibs.builds import CalibBuilder
 from rapid.head.requests.request_server import RequestServer
 from rapid.head.services.afterburners import AfterburnerScheduler
+from rapid.head.services.analysis_check import AnalysisCheck
 from rapid.head.services.cleanup import IdleCleanup
 from rapid.head.services.cluster_orders import ClusterOrderRunner
 from rapid.head.services.control import ControlBackupService, QueueTimers, RubinTVService
@@ -13,12 +14,14 @@ from rapid.head.services.lost_results import LostResultRestorer
 from rapid.head.services.moved_raws import MovedRawsService
 from rapid.head.services.notifications import ForwardedNotifications
 from rapid.head.services.protocol import LeaderService
+from rapid.head.services.waiting_work import WaitingWorkService
 
 SERVICES: tuple[type[LeaderService], ...] = (
     ControlBackupService,  # first, so that the operators' settings are restored before the other services start
     RequestServer,
     QueueTimers,
     AlertService,
+    WaitingWorkService,
     FailureRecorder,
     ClusterOrderRunner,
     LostResultRestorer,
@@ -26,6 +29,7 @@ SERVICES: tuple[type[LeaderService], ...] = (
     MovedRawsService,
     ForwardedNotifications,
     GaiaPrefetcher,
+    AnalysisCheck,
     CalibBuilder,
     IdleCleanup,
     RubinTVService,

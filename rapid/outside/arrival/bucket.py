@@ -215,6 +215,8 @@ class BucketSource:
                 inspected_object = inspected_object if current_entry == entry else self._read(current_entry, kind, uri)
         except S3_ERRORS as error:
             raise as_rapid_error(error, kind="raw", key=entry.key) from error
+        except OSError as error:  # Another package's format lacks something, so the object is read again.
+            raise StoreError(f"raw {entry.key}: {error}") from error
         return inspected_object
 
     def inspect_arrival(self, entry: ListedObject) -> InspectedObject:

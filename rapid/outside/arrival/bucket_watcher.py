@@ -12,8 +12,9 @@ from typing import Any, Protocol
 
 import structlog
 
+from rapid.base.runtime.progress import Progress, Stage
 from rapid.definitions.exposure.naming import is_expected_sensors
-from rapid.errors import NotFoundError, RawError, StoreError
+from rapid.errors import NotFoundError, RawError, Store, StoreError
 from rapid.outside.arrival.bucket_listing import (
     ListedObject,
 )
@@ -33,6 +34,9 @@ LISTING_PAUSE_FACTOR = 5
 
 RETRY_S = 2.0
 """Delay before an unreadable object is retried [s]."""
+
+MAX_RETRY_GAP_S = 30.0
+"""Time without another attempt after which an unreadable object is taken to be gone [s]."""
 
 MAX_REMEMBERED_KEYS = 1_500_000
 """Maximum number of object keys remembered as inspected, which listings skip (130 bytes each; eight nights of LSSTCam)."""
@@ -113,6 +117,7 @@ class BucketWatcher:
         self._next_full_listing_s = 0.0
         self._next_newest_listing_s = time.monotonic() + source.newest_listing_interval_s
         self._has_listed_all = False
+        self._progress = Progress(Stage.LISTING, Store.RAWS, silence_s=MAX_RETRY_GAP_S)
         self._wake = asyncio.Event()
 
     def add_from_thread(self, created: list[ObjectCreated]) -> None:
@@ -202,11 +207,13 @@ class BucketWatcher:
             self._full_listing, self._listing_duration_s = self._source.list_all(), 0.0
         new_objects: list[ListedObject] = []
         try:
-            for listed_object in self._full_listing:
-                if self._is_new(listed_object):
-                    new_objects.append(listed_object)
-                    if len(new_objects) >= CHUNK_SIZE:
-                        return new_objects
+            with self._progress.attempt():
+                for listed_object in self._full_listing:
+                    self._progress.advance()
+                    if self._is_new(listed_object):
+                        new_objects.append(listed_object)
+                        if len(new_objects) >= CHUNK_SIZE:
+                            return new_objects
             self._full_listing = None
             return new_objects
         except BaseException:
@@ -244,10 +251,11 @@ class BucketWatcher:
         return None
 
     def _inspect_if_present(self, entry: ListedObject) -> InspectedObject | None:
-        try:
-            return self._source.inspect_arrival(entry)
-        except NotFoundError:
-            return None  # deleted meanwhile
+        with self._progress.attempt(entry.key):
+            try:
+                return self._source.inspect_arrival(entry)
+            except NotFoundError:
+                return None  # deleted meanwhile
 
     def _collect_inspections(self) -> list[InspectedObject]:
         inspected_objects: list[InspectedObject] = []
@@ -305,6 +313,7 @@ class BucketWatcher:
             future.cancel()
         for work in self._list_background_work():
             work.cancel()
+        self._progress.close()
         self._pool.shutdown(wait=False, cancel_futures=True)
 
 

@@ -31,13 +31,14 @@ from watchdog.observers import Observer
 from watchdog.observers.api import BaseObserver
 
 from rapid.base.runtime.backoff import backoff_delay, wait_for_event
+from rapid.base.runtime.progress import Progress, Stage
 from rapid.base.runtime.tasks import cancel
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import numbered_uri, split_uri
 from rapid.definitions.exposure.identity import with_seq_num
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import parse_raw_name, split_stand_in_uri
-from rapid.errors import ConfigurationError, NotFoundError, Retry, SharedBeginError, StoreError
+from rapid.errors import ConfigurationError, NotFoundError, Retry, SharedBeginError, Store, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.decide import FileAction, FileKind, FileState, SettleTimes, classify_file, decide_file
 from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner
@@ -227,6 +228,7 @@ class _DirectoryWatcher:
         self._batch_size = 1
         """Number of files to check next. It starts at one and doubles, so that the newest raw is delivered without delay."""
         self._readers = ThreadPoolExecutor(N_NETWORK_READERS, thread_name_prefix="read")
+        self._progress = Progress(Stage.LISTING, Store.RAWS)
         self._is_on_network = False
         self._wake = asyncio.Event()
         self._has_listed = asyncio.Event()
@@ -262,7 +264,9 @@ class _DirectoryWatcher:
         try:
             await asyncio.to_thread(self._root.mkdir, parents=True, exist_ok=True)
         except OSError as error:
-            raise StoreError(f"cannot make the folder of raws {self._root}: {error.strerror}") from error
+            raise StoreError(
+                f"cannot make the folder of raws {self._root}: {error.strerror}", store=Store.RAWS
+            ) from error
         self._finder.start()
         self._observer_task = asyncio.create_task(self._keep_observing())
 
@@ -330,7 +334,8 @@ class _DirectoryWatcher:
         paths = self._next_paths(time.monotonic())
         if paths:
             self._batch_size = min(2 * self._batch_size, MAX_BATCH_SIZE)
-            snapshots = await asyncio.to_thread(self._inspect_all, paths)
+            with self._progress.attempt():
+                snapshots = await asyncio.to_thread(self._inspect_all, paths)
             return [arrival for path, snapshot in snapshots for arrival in self._decide(path, snapshot)]
         wait_s = max(0.0, self._due_checks[0][0] - time.monotonic()) if self._due_checks else None
         await wait_for_event(self._wake, wait_s)
@@ -441,4 +446,4 @@ def read_file(path: str) -> bytes:
     except IsADirectoryError as error:
         raise ConfigurationError("raw", f"{path} is a folder") from error
     except OSError as error:
-        raise StoreError(f"raw {path}: {error.strerror}", errno=error.errno) from error
+        raise StoreError(f"raw {path}: {error.strerror}", errno=error.errno, store=Store.RAWS) from error

@@ -4,6 +4,7 @@ New raws are found within seconds even without file system events, however many 
 changed folders every two seconds, or less often if that would take more than a fixed fraction of its time.
 """
 
+import math
 import os
 import stat
 import threading
@@ -14,7 +15,9 @@ from dataclasses import dataclass
 
 import structlog
 
+from rapid.base.runtime.progress import Progress, Stage
 from rapid.definitions.camera.models import Camera
+from rapid.errors import Store
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.decided_files import DecidedFiles
 from rapid.outside.arrival.inspect_file import make_raw_version, make_stat_signature
@@ -114,6 +117,7 @@ class RawFileFinder:
         self._full_listing_start_s = time.monotonic()
         self._next_full_listing_s = float("inf")
         self._refresh_cost, self._full_cost = ListingDurationEstimator(), ListingDurationEstimator()
+        self._progress = Progress(Stage.LISTING, Store.RAWS, silence_s=math.inf)
         self._thread = threading.Thread(target=self._run, name="find-raws", daemon=True)
 
     def start(self) -> None:
@@ -124,6 +128,7 @@ class RawFileFinder:
         """End the thread without waiting for a file server that does not respond."""
         with self._condition:
             self._is_stopped = True
+            self._progress.close()
             self._condition.notify()
 
     def set_watched(self, *, is_watched: bool) -> None:
@@ -158,11 +163,7 @@ class RawFileFinder:
             self._on_found()
 
     def _step(self) -> None:
-        while self._notified_folders:
-            self._tree.list_now(self._notified_folders.popleft())
-        if time.monotonic() >= self._next_listing_s:
-            self._refresh()
-        path = next(self._tree, None)
+        path = self._list_next()
         if path is None:
             if self._next_full_listing_s == float("inf"):  # the full listing has ended
                 now_s = time.monotonic()
@@ -177,6 +178,21 @@ class RawFileFinder:
                 is_first = len(self._files_to_check) == 1
             if is_first:
                 self._on_found()
+
+    def _list_next(self) -> str | None:
+        """Make the listings that are due, and return the next file."""
+        self._progress.begin()
+        while self._notified_folders:
+            self._tree.list_now(self._notified_folders.popleft())
+        if time.monotonic() >= self._next_listing_s:
+            self._refresh()
+        path = next(self._tree, None)
+
+        if self._tree.root_error:
+            self._progress.fail(self._tree.root_error)
+        else:
+            self._progress.succeed()
+        return path
 
     def _wait_while(self, should_wait: Callable[[], bool]) -> None:
         """Wait for new work, at most until the next listing is due."""

@@ -148,7 +148,7 @@ class NewestFirstFileIterator:
         self._queue: list[tuple[int, int, _Folder, str]] = []
         self._last_queue_serial = 0
         self._skipped_folders: set[str] = set()
-        self.root_exists = True
+        self.root_error = ""
         self._add(root, UNDATED)
 
     def skip_until_changed(self, path: str) -> bool:
@@ -192,10 +192,13 @@ class NewestFirstFileIterator:
             else:
                 self._log_root_availability(exists=False)
             return
-        except OSError:
-            return  # temporarily unavailable
+        except OSError as error:  # It is temporarily unavailable.
+            if folder.path == self._root:
+                self._log_root_availability(exists=False, reason=error.strerror or str(error))
+            return
         current_state = status.st_mtime_ns, (status.st_dev, status.st_ino)
         has_changed = folder.is_recently_changed or current_state != (folder.changed_ns, folder.inode)
+        has_changed = has_changed or (folder.path == self._root and not self.root_exists)
         if has_changed or (include_known_files and folder.path not in self._skipped_folders):
             self._list(folder, include_known_files=include_known_files)
 
@@ -204,12 +207,19 @@ class NewestFirstFileIterator:
         self._folders.pop(folder.path, None)
         self._skipped_folders.discard(folder.path)
 
-    def _log_root_availability(self, *, exists: bool, reason: str = "it does not exist") -> None:
+    @property
+    def root_exists(self) -> bool:
+        """Whether the root could be listed at the last attempt. Otherwise ``root_error`` says why not."""
+        return not self.root_error
+
+    def _log_root_availability(
+        self, *, exists: bool, reason: str = "it is gone; put it back or mount it again"
+    ) -> None:
         if not exists and self.root_exists:
             log.error("folder of raws cannot be listed, will try again", folder=self._root, error=reason)
         if exists and not self.root_exists:
             log.info("folder of raws can be listed again", folder=self._root)
-        self.root_exists = exists
+        self.root_error = "" if exists else f"the folder {self._root} cannot be listed: {reason}"
 
     def __next__(self) -> str:
         """Return the path of the newest file that was not returned yet."""

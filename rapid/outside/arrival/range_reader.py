@@ -4,6 +4,7 @@ A memory map is unsafe here: if a writer shortens a mapped file, SIGBUS kills th
 """
 
 import contextlib
+import errno
 import math
 from collections.abc import Callable, Iterator, Mapping
 from copy import copy
@@ -11,6 +12,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from rapid.base.runtime.guard import PluginError
 from rapid.base.text.json_text import JsonLimitError, describe_json_error, load_json
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
@@ -18,7 +20,7 @@ from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.compressed_files import MAX_DECOMPRESSED_BYTES, DecompressedRanges, is_compressed
 from rapid.definitions.exposure.detector_files import stand_in_uri
 from rapid.definitions.exposure.fits_header import BLOCK_BYTES, find_first_extension, find_last_extension
-from rapid.definitions.exposure.formats import FITS, choose_format
+from rapid.definitions.exposure.formats import FITS, choose_format, read_guarded
 from rapid.definitions.exposure.naming import parse_expected_sensors
 from rapid.definitions.exposure.processed_files import count_processing_indications
 from rapid.errors import (
@@ -156,6 +158,12 @@ def as_raw_errors() -> Iterator[None]:
     """Convert any error that a file causes in a reader, even in a site's own, to one that fails only that file."""
     try:
         yield
+    except PluginError as error:
+        if isinstance(error.__cause__, S3_ERRORS):
+            raise error.__cause__ from None
+        if error.facts.get("is_outage"):  # It has hung, which need not be the file's fault.
+            raise TimeoutError(errno.ETIMEDOUT, error.message) from error
+        raise CorruptRawError(f"its headers cannot be read: {error.message}") from error
     except Exception as error:
         if isinstance(error, (RapidError, OSError, *S3_ERRORS)):
             raise  # already descriptive, or an error of the storage
@@ -196,7 +204,7 @@ def _read_header(
         content = data.read_all()
     elif is_compressed(data):
         data.switch_to_decompressed()
-    metadata = raw_format.read(content, uri=uri, camera=camera)
+    metadata = read_guarded(raw_format, content, uri=uri, camera=camera)
     if "RAWSHA" in metadata.header and not metadata.info.is_master:
         raise ProcessedCopyError("it is an output of Rapid Analysis")
     raw_camera = camera or load_camera(metadata.info.camera)

@@ -6,6 +6,8 @@ from functools import cache, partial
 
 from rapid.alerts.messages import Message
 from rapid.alerts.receivers import Receiver
+from rapid.base.runtime.guard import Guard
+from rapid.base.runtime.plugins import ALERT_CHANNELS, list_entry_points
 from rapid.errors import RapidError, RefusedError, Retry, StoreError
 from rapid.redaction import hide_secrets
 
@@ -63,11 +65,17 @@ def _send(receiver: Receiver, message: Message, recipients: Sequence[str]) -> di
     return call_channel(receiver, partial(receiver.send_to, message, recipients))
 
 
+@cache
+def _get_guard(kind: str, channel: type) -> Guard:
+    return Guard(f"channel {kind}", channel)
+
+
 def call_channel(receiver: Receiver, send: Callable[[], Mapping[str, str]]) -> dict[str, str]:
     """Call a method of a receiver that returns the refused recipients. Raises as `attempt_delivery`, without secrets."""
     # The errors are raised without their causes, which a traceback would print with their secrets.
     try:
-        refused = send()
+        is_plugin = receiver.kind in list_entry_points(ALERT_CHANNELS)
+        refused = _get_guard(receiver.kind, type(receiver)).call(send) if is_plugin else send()
         return {recipient: hide_secrets(str(reason), receiver.secrets) for recipient, reason in refused.items()}
     except (StoreError, RefusedError) as error:
         error_class = StoreError if error.retry is Retry.LATER else RefusedError

@@ -61,6 +61,8 @@ class AlertMessageComposer:
         Address of the display, for links; empty for none.
     results, open_products
         The stores with metrics and images. Without them, a message has only the alert's own text.
+    links_alerts
+        Whether the display has a page for each alert. Otherwise messages link to its first page.
     """
 
     def __init__(
@@ -68,7 +70,10 @@ class AlertMessageComposer:
         display_url: str,
         results: ResultsStore | None = None,
         open_products: Callable[[], ProductsStore] | None = None,
+        *,
+        links_alerts: bool = True,
     ) -> None:
+        self._links_alerts = links_alerts
         self._display_url = display_url.rstrip("/")
         self._results = results
         self._open_products = open_products
@@ -105,12 +110,17 @@ class AlertMessageComposer:
             cause=cause,
             action=action,
             numbers=_format_key_metrics(alert, summary) if status.is_firing else {},
-            url=f"{self._display_url}/alerts/{alert.id or ''}".rstrip("/") if self._display_url else "",
+            url=self._make_url(alert),
             picture_url=f"{self._display_url}/products/{quote(mosaic_key)}" if mosaic_key and self._display_url else "",
             read_picture=partial(self._read_picture, mosaic_key, summary),
             previous_severity=read_severity(sent),
             was_silenced=was_silenced,
         )
+
+    def _make_url(self, alert: Alert) -> str:
+        if not (self._display_url and self._links_alerts):
+            return self._display_url
+        return f"{self._display_url}/alerts/{alert.id or ''}".rstrip("/")
 
     def read_summary(self, alert: Alert) -> ExposureSummary | None:
         """Return the newest summary with a verdict of the alert's exposure, if there is one."""

@@ -5,9 +5,7 @@ its guarantees about outages and bad messages. Each receiver has an outbox of it
 the outbox stands for one alert. Its notifications are looked up at each attempt, so they are never out of date.
 """
 
-import asyncio
-import contextlib
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime, timedelta
 from functools import partial
@@ -17,8 +15,6 @@ import structlog
 from rapid.alerts.messages import Message
 from rapid.alerts.receivers import Receiver
 from rapid.base.runtime.threads import in_thread
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.unavailable_stores import REPORT_TTL_S, report_unavailable_stores
 from rapid.board.publishing.status import DestinationStatus
 from rapid.errors import StoreError
 from rapid.publish.alerts.attempt import attempt_delivery
@@ -42,9 +38,6 @@ log = structlog.get_logger()
 
 DROPPED_NOTICE_DURATION = timedelta(hours=12)
 """Time for which a dropped message needs attention, unless the receiver accepts a later one."""
-
-
-REPORT_INTERVAL_S = REPORT_TTL_S / 4
 
 
 @dataclass(frozen=True)
@@ -259,16 +252,3 @@ class AlertSender(StoredMessageSender):
 
 def _describe_refusals(refusals: dict[str, str]) -> str:
     return "; ".join(f"{recipient}: {reason}" for recipient, reason in refusals.items())
-
-
-async def report_failing_receivers(job_queue: AsyncJobQueue, process: str, senders: Sequence[AlertSender]) -> None:
-    """Report them like unavailable stores, which every page and `rapid status` show, until cancelled."""
-    reported: dict[str, str] = {}
-    while True:
-        await asyncio.sleep(REPORT_INTERVAL_S)
-        reasons = {sender.title: failure for sender in senders if (failure := sender.failure)}
-        if reasons or reported:
-            with contextlib.suppress(StoreError):  # an outage of Redis is reported elsewhere
-                # The report under the plain name of the process is that of its stores.
-                await job_queue.execute(report_unavailable_stores, f"{process}/alerts", reasons)
-        reported = reasons

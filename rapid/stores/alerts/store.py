@@ -17,8 +17,8 @@ from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.alerts.models import Alert, AlertCondition, Resolution, Severity
 from rapid.stores.alerts.silences import SilenceStore, with_silence
 from rapid.stores.results.alert_schema import alert as alerts
-from rapid.stores.results.alert_schema import alert_delivery
-from rapid.stores.results.sql import SqlStore, add_row, cast_to_text, to_naive_utc
+from rapid.stores.results.alert_schema import alert_delivery, alert_silence
+from rapid.stores.results.sql import SqlStore, add_row, cast_to_text, serialise_json, to_naive_utc
 
 ALERT_LOCK = 0x616C657274
 """PostgreSQL advisory lock ("alert" in ASCII), so that only one process changes alerts at a time."""
@@ -188,6 +188,25 @@ class AlertStore(SqlStore):
 
     def _list(self, statement: sa.Select[Any]) -> list[Alert]:
         return [_row_to_alert(row) for row in self._fetch(statement)]
+
+
+def open_alerts_in_memory(*, first_id: int) -> AlertStore:
+    """Return an empty store that needs no server and no disk, and that threads may share."""
+    engine = sa.create_engine(
+        "sqlite://",
+        json_serializer=serialise_json,
+        connect_args={"check_same_thread": False},
+        poolclass=sa.QueuePool,
+        pool_size=1,  # Each connection would have a database of its own.
+        max_overflow=0,
+    )
+    alerts.metadata.create_all(engine, tables=[alerts, alert_delivery, alert_silence])
+
+    condition = AlertCondition(key="", rule="", severity=Severity.NONE, text="")
+    placeholder = Alert(id=0, camera="", trouble=condition, begun_at=datetime.now(UTC))
+    with engine.begin() as connection:
+        add_row(connection, alerts, _alert_to_row(placeholder) | {"id": first_id - 1})
+    return AlertStore(engine)
 
 
 def pop_final_problem(provisional: AlertCondition, new_problems: dict[str, AlertCondition]) -> AlertCondition | None:

@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from rapid.base.runtime.atomic_files import write_atomically
-from rapid.errors import NotFoundError, StoreError
+from rapid.errors import NotFoundError, Store, StoreError
 from rapid.stores.products.naming import StoredFile, check_key, is_safe_key
 
 
@@ -37,7 +37,7 @@ class DirectoryStore:
         try:
             self.root.mkdir(parents=True, exist_ok=True)
         except OSError as error:
-            raise StoreError(f"cannot make the products folder {self.root}: {error.strerror}") from error
+            raise _describe_failure("make the products folder", str(self.root), error) from error
 
     def _path(self, key: str) -> Path:
         return self.root / key
@@ -48,7 +48,7 @@ class DirectoryStore:
         try:
             write_atomically(path, data, durable=self.durable)
         except OSError as error:
-            raise StoreError(f"cannot write {key}: {error.strerror}", key=key, errno=error.errno) from error
+            raise _describe_failure("write", key, error) from error
 
     def get(self, key: str) -> bytes:
         """Return a product's bytes."""
@@ -59,7 +59,7 @@ class DirectoryStore:
         except (FileNotFoundError, NotADirectoryError, IsADirectoryError) as error:
             raise NotFoundError("product", key) from error
         except OSError as error:
-            raise StoreError(f"cannot read {key}: {error.strerror}", key=key, errno=error.errno) from error
+            raise _describe_failure("read", key, error) from error
 
     def exists(self, key: str) -> bool:
         """Whether a product exists."""
@@ -98,7 +98,7 @@ class DirectoryStore:
         except NotADirectoryError:
             return
         except OSError as error:
-            raise StoreError(f"cannot delete {key}: {error.strerror}", key=key, errno=error.errno) from error
+            raise _describe_failure("delete", key, error) from error
 
     def list_folders(self, folder: str) -> Iterator[str]:
         """Yield the names of the folders in a folder, and of the links in it."""
@@ -111,7 +111,7 @@ class DirectoryStore:
         except (FileNotFoundError, NotADirectoryError):
             return
         except OSError as error:
-            raise StoreError(f"cannot list {folder}: {error.strerror}", key=folder, errno=error.errno) from error
+            raise _describe_failure("list", folder, error) from error
 
     def list_files(self, folder: str) -> Iterator[StoredFile]:
         """Yield all files below a folder in any order. If a link leads to that folder, only the link is yielded."""
@@ -130,7 +130,7 @@ class DirectoryStore:
             except FileNotFoundError:
                 continue
             except OSError as error:
-                raise StoreError(f"cannot list {key}: {error.strerror}", key=key, errno=error.errno) from error
+                raise _describe_failure("list", key, error) from error
             if stat.S_ISDIR(status.st_mode):
                 yield from self._list_below(key)
             elif stat.S_ISREG(status.st_mode) or stat.S_ISLNK(status.st_mode):
@@ -144,7 +144,7 @@ class DirectoryStore:
         except FileNotFoundError as error:
             raise NotFoundError("product", file.key) from error
         except OSError as error:
-            raise StoreError(f"cannot read {file.key}: {error.strerror}", key=file.key, errno=error.errno) from error
+            raise _describe_failure("read", file.key, error) from error
         return digest.hexdigest() == checksum
 
     def delete_file(self, file: StoredFile) -> bool:
@@ -158,7 +158,7 @@ class DirectoryStore:
         except OSError as error:
             if error.errno in {errno.ENOENT, errno.ENOTDIR, errno.ELOOP}:
                 return False
-            raise StoreError(f"cannot delete {file.key}: {error.strerror}", key=file.key, errno=error.errno) from error
+            raise _describe_failure("delete", file.key, error) from error
         return True
 
     @contextmanager
@@ -181,3 +181,7 @@ class DirectoryStore:
     def url(self, key: str) -> str:
         """Return a product's location as a ``file:`` URL."""
         return self._path(check_key(key)).as_uri()
+
+
+def _describe_failure(operation: str, key: str, error: OSError) -> StoreError:
+    return StoreError(f"cannot {operation} {key}: {error.strerror}", key=key, errno=error.errno, store=Store.PRODUCTS)

@@ -10,9 +10,10 @@ files, pod identity); URLs must not contain them, because logs and process lists
 import hashlib
 import os
 from collections.abc import Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass
+from contextlib import contextmanager, suppress
+from dataclasses import dataclass, replace
 from functools import lru_cache
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qsl
 
@@ -20,7 +21,8 @@ from botocore.exceptions import BotoCoreError, ClientError
 
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.base.text.plain_text import strip_credentials
-from rapid.errors import ConfigurationError, NotFoundError, RapidError, StoreError
+from rapid.definitions.bucket_options import list_buckets_with_options
+from rapid.errors import ConfigurationError, NotFoundError, RapidError, Store, StoreError
 from rapid.stores.products.naming import PRODUCT_HASH, StoredFile, check_key, is_safe_key
 
 if TYPE_CHECKING:
@@ -31,6 +33,10 @@ else:
 
 NOT_FOUND_CODES = {"404", "NoSuchKey", "NotFound"}
 ACCESS_DENIED_CODES = {"403", "AccessDenied", "InvalidAccessKeyId", "SignatureDoesNotMatch"}
+
+STORES_BY_KIND = {"raw": Store.RAWS, "bucket": Store.RAWS, "product": Store.PRODUCTS, "products": Store.PRODUCTS}
+
+CREDENTIAL_FILES = {"AWS_SHARED_CREDENTIALS_FILE": "~/.aws/credentials", "AWS_CONFIG_FILE": "~/.aws/config"}
 
 READ_TIMEOUT_S = 15.0
 """Time without receiving a byte after which a request is repeated, which may reach another gateway [s]."""
@@ -72,7 +78,7 @@ def is_s3_uri(uri: str) -> bool:
 
 
 def parse_object_uri(uri: str) -> S3Location:
-    """Read the URI of one object (or of a prefix), its key verbatim.
+    """Read the URI of one object (or of a prefix), its key verbatim. A raw gets the options of its bucket's URL.
 
     Examples
     --------
@@ -84,6 +90,14 @@ def parse_object_uri(uri: str) -> S3Location:
     ConfigurationError
         Raised if the URI is not valid.
     """
+    location = _split_uri(uri)
+    for bucket in map(parse_store_url, list_buckets_with_options()):
+        if location.uri(location.path).startswith(bucket.uri(bucket.path)):
+            return replace(bucket, path=location.path)
+    return location
+
+
+def _split_uri(uri: str) -> S3Location:
     scheme, separator, rest = uri.partition("://")
     if not separator or not is_s3_uri(uri):
         raise ConfigurationError("url", f"{strip_credentials(uri)!r} is not s3://bucket/key")
@@ -110,7 +124,11 @@ def parse_store_url(url: str) -> S3Location:
     address, _, query = url.partition("?")
     if "@" in query:
         raise ConfigurationError("url", CREDENTIALS_IN_URL_MESSAGE)  # in endpoint_url, or a password that contains "?"
-    location = parse_object_uri(address)
+    location = _split_uri(address)
+    if ":" in location.bucket:
+        raise ConfigurationError(
+            "url", f"the bucket {location.bucket} has a tenant; use its name alone, with a key of that tenant"
+        )
     options = dict(parse_qsl(query))
     unknown = options.keys() - {"endpoint_url", "region", "profile", "proxy"}
     if unknown:
@@ -150,8 +168,18 @@ def _wrap_parser_errors(client: Any) -> None:
     client._make_api_call = call_with_wrapped_errors
 
 
+def _read_state_of_keys() -> tuple[tuple[int, int], ...]:
+    """Return a value that changes when a file of credentials does."""
+    states = []
+    for variable, default in CREDENTIAL_FILES.items():
+        with suppress(OSError, RuntimeError):
+            status = Path(os.environ.get(variable, default)).expanduser().stat()
+            states.append((status.st_ino, status.st_mtime_ns))
+    return tuple(states)
+
+
 @lru_cache(maxsize=16)
-def _client(endpoint_url: str | None, region: str | None, profile: str | None, proxy: str | None, _pid: int) -> Any:
+def _client(endpoint_url: str | None, region: str | None, profile: str | None, proxy: str | None, _key: object) -> Any:
     session = boto3.session.Session(profile_name=profile, region_name=region or None)
     client = session.client(
         "s3",
@@ -174,29 +202,30 @@ def _client(endpoint_url: str | None, region: str | None, profile: str | None, p
 
 
 def client_for(location: S3Location) -> Any:
-    """Return a client for a location. Each process has one per server; threads may share it.
+    """Return a client for a location. Threads share it, until a file of credentials changes.
 
     Raises
     ------
     ConfigurationError
         Raised if the profile or endpoint cannot be used.
     """
+    cache_key = os.getpid(), _read_state_of_keys()  # Connections must not be shared across a fork.
     try:
-        # The process id is part of the key: connections must not be shared across a fork.
-        return _client(location.endpoint_url, location.region, location.profile, location.proxy, os.getpid())
+        return _client(location.endpoint_url, location.region, location.profile, location.proxy, cache_key)
     except (BotoCoreError, ValueError) as error:
         raise ConfigurationError("url", str(error)) from error
 
 
 def as_rapid_error(error: Exception, *, kind: str, key: str) -> RapidError:
     """Convert the error of a failed S3 call to a `RapidError`."""
+    facts = {"key": key} | ({"store": STORES_BY_KIND[kind]} if kind in STORES_BY_KIND else {})
     if isinstance(error, ClientError):
         code = str(error.response.get("Error", {}).get("Code", ""))
         if code in NOT_FOUND_CODES:
             return NotFoundError(kind, key)
         reason = "access refused" if code in ACCESS_DENIED_CODES else str(error)
-        return StoreError(f"{kind} {key}: {reason}", key=key, s3_code=code)
-    return StoreError(f"{kind} {key}: {error}", key=key)
+        return StoreError(f"{kind} {key}: {reason}", s3_code=code, **facts)
+    return StoreError(f"{kind} {key}: {error}", **facts)
 
 
 S3_ERRORS: tuple[type[Exception], ...] = (BotoCoreError, ClientError)
@@ -258,9 +287,9 @@ class S3Store:
         except S3_ERRORS as error:
             # A missing bucket is not a missing product.
             converted_error = as_rapid_error(error, kind="product", key=key)
-            raise (
-                converted_error if isinstance(converted_error, StoreError) else StoreError(f"product {key}: {error}")
-            ) from error
+            if not isinstance(converted_error, StoreError):
+                converted_error = StoreError(f"product {key}: {error}", store=Store.PRODUCTS)
+            raise converted_error from error
 
     def get(self, key: str) -> bytes:
         """Return a product's bytes."""

@@ -9,6 +9,7 @@ import socket
 import sqlite3
 import threading
 import time
+from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
@@ -17,7 +18,8 @@ import sqlalchemy as sa
 import structlog
 from sqlalchemy.exc import DBAPIError, SQLAlchemyError
 
-from rapid.errors import ConfigurationError, StoreError
+from rapid.base.runtime.rotated_logins import renew_login
+from rapid.errors import ConfigurationError, Store, StoreError
 from rapid.stores.results.connection_timeouts import LIBPQ_TIMEOUTS
 from rapid.stores.results.migrations import (
     KNOWN_REVISIONS,
@@ -58,6 +60,8 @@ MIGRATION_POLL_S = 0.5
 LOCK_CONFLICT_STATES = frozenset({"55P03", "40P01"})
 """The SQLSTATEs of a lock's timeout and of a deadlock."""
 
+READ_ONLY_STATE = "25006"
+
 POOLER_VARIABLE = "RAPID_POOLER_HOST"
 
 
@@ -87,20 +91,35 @@ def open_engine(url: str) -> sa.Engine:
             {"connect_args": {"timeout": BUSY_TIMEOUT_S}} if is_sqlite else {"pool_pre_ping": True}
         )
         engine = sa.create_engine(parsed, json_serializer=serialise_json, **options)
+        if not is_sqlite:
+            sa.event.listen(engine, "do_connect", partial(_use_present_login, url))
+            sa.event.listen(engine, "handle_error", _drop_read_only_connections)
         limit_postgresql_waits(engine)
     except (SQLAlchemyError, ModuleNotFoundError) as error:
         # Leave out the URL: it may contain a password.
         raise ConfigurationError("results_url", f"names no database: {error}") from error
     except OSError as error:
-        raise StoreError(f"results store: {error}") from error
+        raise StoreError(f"results store: {error}", store=Store.RESULTS) from error
     if is_sqlite:
         sa.event.listen(engine, "connect", _configure_sqlite)
     try:
         _migrate(engine)
     except (SQLAlchemyError, OSError) as error:
         engine.dispose()
-        raise StoreError(f"results store {engine.url!r}: {error}") from error
+        raise StoreError(f"results store {engine.url!r}: {error}", store=Store.RESULTS) from error
     return engine
+
+
+def _use_present_login(url: str, _dialect: Any, _record: Any, _arguments: Any, parameters: dict[str, Any]) -> None:
+    current = sa.make_url(renew_login(url, "RAPID_RESULTS_URL_FILE"))
+    if current.password:
+        parameters.update(user=current.username, password=current.password)
+
+
+def _drop_read_only_connections(context: sa.engine.ExceptionContext) -> None:
+    """Discard the pool if the server has become a standby, because its address may lead to the new primary by now."""
+    if getattr(context.original_exception, "sqlstate", None) == READ_ONLY_STATE:
+        context.is_disconnect = True
 
 
 def limit_postgresql_waits(engine: sa.Engine | type[sa.Engine] = sa.Engine) -> None:

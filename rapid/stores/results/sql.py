@@ -17,7 +17,7 @@ from sqlalchemy.exc import DataError, DBAPIError, IntegrityError, SQLAlchemyErro
 from rapid.base.text.json_text import replace_non_finite
 from rapid.definitions.exposure.ids import list_id_ranges
 from rapid.definitions.exposure.times import as_utc
-from rapid.errors import BadRecordError, NotFoundError, StoreError
+from rapid.errors import BadRecordError, NotFoundError, Store, StoreError
 from rapid.stores.results.connection_timeouts import SERVER_KEEPALIVES
 
 Record = TypeVar("Record", bound=BaseModel)
@@ -141,9 +141,9 @@ def database_errors(message_prefix: str = "") -> Iterator[None]:
         yield
     except (SQLAlchemyError, UnicodeError, OverflowError, pydantic_core.PydanticSerializationError) as error:
         error_class = _choose_error_class(error)
-        raise error_class(
-            f"results store: {message_prefix}{': ' if message_prefix else ''}{error}", error=type(error).__name__
-        ) from error
+        message = f"results store: {message_prefix}{': ' if message_prefix else ''}{error}"
+        facts = {"store": Store.RESULTS} if error_class is StoreError else {}  # The others concern single rows.
+        raise error_class(message, error=type(error).__name__, **facts) from error
 
 
 def insert_for(dialect: sa.Dialect) -> Any:

@@ -4,7 +4,7 @@ alerts:
     expression: max(rapid_board_up) == 0 or absent(rapid_board_up)
     for: 1m
     severity: critical
-    summary: Redis does not respond, so nothing is processed.
+    summary: Redis does not respond or refuses writes, so nothing is processed.
     what_to_do: Check the Redis or Valkey server. If its node is lost and the pod does not start elsewhere, delete the node. When it is back, the head queues missing jobs again.
   - name: RapidNoLeader
     expression: max(rapid_board_has_leader) == 0
@@ -20,17 +20,24 @@ alerts:
     summary: There are no live workers.
     what_to_do: Run rapid cluster status. Check whether nodes are full and whether the image starts.
   - name: RapidStoreAway
-    expression: 'max by (source) (rapid_display_source_up{source!="board"}) == 0'
+    expression: 'max by (source) (rapid_display_source_up{source=~"results store|products store|raws|calibs"}) == 0'
     for: 1m
     severity: critical
-    summary: The database or the products' store is unavailable, so there are no verdicts.
+    summary: The database or a store of files fails, so there are no verdicts.
     what_to_do: The display names the store and the reason. Jobs wait until it is back.
   - name: RapidNoSummaries
-    expression: "max(rapid_gathers_due) > 0 unless sum(increase(rapid_gather_run_seconds_count[5m])) > 0"
-    for: 5m
+    expression: 'max(rapid_finding_wait_seconds{kind="no_gather"} or rapid_finding_wait_seconds{stage="summaries",source="summaries"}) >= 45'
+    for: 0m
     severity: critical
     summary: Exposures are waiting, but no gather makes their summaries.
     what_to_do: Check the gather pods and their logs.
+  # The other findings have the rules above.
+  - name: RapidWorkStopped
+    expression: 'max by (stage) (rapid_finding_wait_seconds{kind=~"stopped|stuck_jobs",stage!="summaries",source!~"products store|raws|calibs"}) >= 60'
+    for: 0m
+    severity: critical
+    summary: A stage of the work has not advanced for a minute.
+    what_to_do: Run rapid status, which names the cause.
   - name: RapidPoolStalled
     expression: 'max by (pool) (rapid_queue_jobs{class="current",pool!="build"}) > 0'
     for: 5m
@@ -56,8 +63,9 @@ alerts:
     severity: warning
     summary: Newly certified calibs cannot be imported from the Butler, so the present ones stay in use.
     what_to_do: The log of the active publisher has the reason.
+  # The single-frame pipeline takes minutes, and no verdict waits for it.
   - name: RapidSlowGather
-    expression: "histogram_quantile(0.9, sum by (le) (rate(rapid_arrival_to_gather_seconds_bucket[10m]))) > 60"
+    expression: 'histogram_quantile(0.9, sum by (le) (rate(rapid_arrival_to_gather_seconds_bucket{pipeline!~"single_frame.*"}[10m]))) > 60'
     for: 5m
     severity: warning
     summary: Summaries take more than a minute from the first raw.
@@ -74,8 +82,9 @@ alerts:
     severity: warning
     summary: There are failed jobs.
     what_to_do: Run rapid jobs failed and rapid jobs show JOB, then retry or discard them.
+  # A series begins at its first value, which `increase` would not count.
   - name: RapidQuarantine
-    expression: "sum(increase(rapid_raws_quarantined_total[10m])) > 10"
+    expression: "sum((rapid_raws_quarantined_total unless rapid_raws_quarantined_total offset 10m) or increase(rapid_raws_quarantined_total[10m])) > 10"
     for: 0m
     severity: warning
     summary: Many raws cannot be read.

@@ -7,7 +7,8 @@ import pytest
 from playwright.sync_api import expect
 
 from payloads.verdict.models import CauseKind
-from rapid.board.dispatch.unavailable_stores import report_unavailable_stores
+from rapid.base.runtime.progress import Stage, StageReport
+from rapid.board.health.reports import put_reports
 from rapid.stores.results.imported import ImportedStore
 from rapid.stores.results.models import IMPORTED_PIPELINE
 from tests.integration.rapid.display.sample_night import write_bias, write_summary
@@ -78,7 +79,8 @@ def test_an_imported_night_is_marked_and_has_goals_and_a_last_hour_but_no_image(
     page.locator("#observer button[data-mark=good]").click()
     expect(page.get_by_role("dialog")).to_contain_text("You can read this display, but not change anything on it.")
     expect(page.locator("#observer span")).to_have_text("Your grade")
-    stage.board.execute(report_unavailable_stores, "a test", {"alert receiver 1 (ntfy)": "refused"}, ttl_s=600)
+    report = StageReport(Stage.DELIVERY, 10.0, "alert receiver 1 (ntfy)", "refused")
+    stage.board.execute(put_reports, "a test", [report], ttl_s=600)
     expect(page.locator("#sources")).to_contain_text("Alerts do not reach receiver 1 (ntfy): refused")
     page.goto(f"{url}/exposure/{DAY_OBS}00004")
     expect(page.locator(".viewer")).to_be_hidden()

@@ -5,8 +5,8 @@ import pytest
 from rapid.base.runtime.plugins import list_entry_points
 from rapid.board.dispatch.models import BatchKey, GatherJob
 from rapid.errors import StoreError
+from rapid.gather.plugin_steps import load_plugin_steps
 from rapid.gather.role import Gatherer
-from rapid.gather.summary_maker import load_plugin_steps
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
 from rapid.stores.results.store import open_results
@@ -68,6 +68,6 @@ def test_a_plugin_step_that_cannot_be_imported_is_skipped(tmp_path, monkeypatch)
     monkeypatch.syspath_prepend(str(tmp_path))
     list_entry_points.cache_clear()
     try:
-        assert [step.__module__ for step in load_plugin_steps()] == ["their_steps"]
+        assert [step.step.__module__ for step in load_plugin_steps()] == ["their_steps"]
     finally:
         list_entry_points.cache_clear()

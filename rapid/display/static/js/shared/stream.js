@@ -151,5 +151,5 @@ export function showSources(sources) {
   banner.hidden = !down.length;
   // Receivers of alerts are listed too, but the page's data do not come through them.
   document.body.dataset.sources = down.some(({ name }) => !isReceiver(name)) ? "down" : "up";
-  setText(banner, down.map((source) => (isReceiver(source.name) ? `Alerts do not reach ${source.name.replace("alert ", "")}: ${source.reason}` : `${sourceTitle(source)} not reachable since ${clock(Date.parse(source.since))} UTC`)).join("; "));
+  setText(banner, down.map((source) => source.message ?? `${sourceTitle(source)} not reachable since ${clock(Date.parse(source.since))} UTC.`).join(" "));
 }

@@ -6,10 +6,9 @@ from datetime import UTC, datetime
 import pytest
 from PIL import Image
 
+from rapid.base.runtime.progress import Stage, list_reports
 from rapid.base.runtime.tasks import background_tasks
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.unavailable_stores import read_unavailable_stores
-from rapid.publish.alerts import sender as sender_module
+from rapid.publish import failing_destinations
 from rapid.publish.alerts.trial import LINKED_PICTURE
 from rapid.stores.alerts.models import Severity
 from rapid.stores.alerts.store import AlertStore
@@ -18,7 +17,6 @@ from tests.integration.rapid.publish.alerts.conftest import make_judged_summary
 from tests.integration.rapid.publish.alerts.services import serve_mail, serve_web
 from tests.integration.rapid.publish.alerts.test_messages import BAD, LAST, list_statuses, set_conditions
 from tests.support.ntfy import read_topic, serve_ntfy
-from tests.support.valkey import serve_valkey
 from tests.support.waiting import async_wait_until
 
 
@@ -124,23 +122,20 @@ def test_a_waiting_message_is_as_current_as_its_alert(results, web, start_publis
 
 
 @pytest.mark.parametrize(("status", "reason"), [(503, "503: "), (410, "it has refused alert 1: 410: ")])
-async def test_a_failing_receiver_is_reported_until_it_works(
-    results, start_publisher, tmp_path, monkeypatch, status, reason
-):
-    monkeypatch.setattr(sender_module, "REPORT_INTERVAL_S", 0.05)
+async def test_a_failing_receiver_is_reported_until_it_works(results, start_publisher, monkeypatch, status, reason):
+    monkeypatch.setattr(failing_destinations, "CHECK_INTERVAL_S", 0.05)
     statuses = [status]
     set_conditions(results, BAD)
-    with serve_web(lambda _: (statuses[-1], "")) as web, serve_valkey(tmp_path / "valkey") as server:
-        send, job_queue = start_publisher(f"{{webhook: '{web.url}'}}"), AsyncJobQueue(server.url, "LSSTCam")
+    with serve_web(lambda _: (statuses[-1], "")) as web:
+        send = start_publisher(f"{{webhook: '{web.url}'}}")
 
         async def read_reports() -> dict[str, str]:
-            return {store.name: store.reason for store in await job_queue.execute(read_unavailable_stores)}
+            return {report.source: report.error for report in list_reports() if report.stage == Stage.DELIVERY}
 
         async def is_withdrawn() -> bool:
             return not await read_reports()
 
-        reporting = sender_module.report_failing_receivers(job_queue, "publish", send.senders)
-        async with job_queue, send.running(), background_tasks(reporting):
+        async with send.running(), background_tasks(failing_destinations.report_failures(send.senders)):
             assert await async_wait_until(read_reports) == {"alert receiver 1 (webhook)": reason}
             statuses.append(200)
             set_conditions(results, BAD, LAST)

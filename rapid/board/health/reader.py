@@ -1,0 +1,77 @@
+"""Read the findings. Whoever reads them learns at first hand whether Redis works, and so needs no other process for that."""
+
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from rapid.base.runtime.progress import Progress, Stage, StageReport, list_reports
+from rapid.base.runtime.reply_timeout import reply_timeout
+from rapid.board.dispatch.board import JobQueue
+from rapid.board.dispatch.connection import AsyncConnection
+from rapid.board.dispatch.keys import prefix
+from rapid.board.dispatch.redis_errors import is_not_permitted
+from rapid.board.health.findings import MIN_FAILING_S, Finding, list_findings
+from rapid.board.health.reports import WorkState, check_writes, read_work
+from rapid.errors import Store, StoreError
+
+REDIS_TIMEOUT_S = 5.0
+MAX_READING_GAP_S = 30.0
+"""Time without a reading after which earlier failures no longer count, as after the computer was suspended."""
+
+
+@dataclass(frozen=True)
+class Health:
+    """The findings, and the state of Redis unless it cannot be read."""
+
+    findings: Sequence[Finding]
+    state: WorkState | None
+    redis_error: str = ""
+
+
+def read_findings(job_queue: JobQueue, known_reports: Sequence[StageReport] = ()) -> list[Finding]:
+    """Return the findings for a command. Raises `StoreError` if Redis cannot even be read."""
+    state, own_reports = job_queue.execute(read_work), list(known_reports)
+    try:
+        job_queue.execute(check_writes)
+    except StoreError as error:
+        if not is_not_permitted(error):
+            own_reports.append(StageReport(Stage.ENQUEUING, MIN_FAILING_S, Store.REDIS, error.message))
+    return list_findings(state, own_reports)
+
+
+class HealthReader:
+    """Reads the findings for a role. Its own connection does not retry, so that an error of Redis is known at once."""
+
+    def __init__(self, url: str, camera: str) -> None:
+        self.connection = AsyncConnection(url, outage_s=0.0)
+        self._prefix = prefix(camera)
+        self._redis = Progress(Stage.ENQUEUING, silence_s=MAX_READING_GAP_S)
+        self._head_seen_s = time.monotonic()
+
+    async def close(self) -> None:
+        """Close the connection."""
+        await self.connection.close()
+
+    async def read(self, *, timeout_s: float = REDIS_TIMEOUT_S) -> Health:
+        """Return the present health. It raises no error."""
+        state, redis_error = None, ""
+        self._redis.begin()
+        try:
+            async with reply_timeout(timeout_s):
+                state = await self.connection.run(read_work(self._prefix))
+                await self.connection.run(check_writes(self._prefix))
+        except TimeoutError:
+            redis_error = "Redis: no answer in time"
+        except StoreError as error:
+            redis_error = "" if state and is_not_permitted(error) else error.message
+        finally:
+            if redis_error:
+                self._redis.fail(redis_error, source=Store.REDIS)
+            else:
+                self._redis.succeed()
+
+        if state is None or state.status.leader or redis_error:
+            self._head_seen_s = time.monotonic()
+        own_reports = list_reports()
+        findings = list_findings(state, own_reports, without_head_s=time.monotonic() - self._head_seen_s)
+        return Health(findings, state, redis_error)
