@@ -24,7 +24,9 @@ CLIPPED_LEVEL, SHOULDER_LEVEL = 0.95, 0.8
 MIN_TOP_PX, MIN_TOP_FRACTION = 3, 0.5
 """Minimum width of a clipped top, and its ratio to the FWHM. A Gaussian has 0.27, and 0.55 if a fifth is cut off."""
 MAX_SHOULDER_RATIO = 0.7
-"""Maximum width of the shoulder relative to the slope below it. Clipping gives at most 0.5, and a blurred disc 0.95."""
+"""Maximum width of the shoulder relative to the slope below it. Clipping gives at most 0.5, and a blurred ring 0.7."""
+FAINTER_LEVELS, MAX_FLANK_RATIO = (0.3, 0.85), 0.75
+"""Fractions of a level at which rows show the optics' own profile, and the maximum width of clipped flanks relative to theirs."""
 MIN_CLIPPED_ROWS = 3
 """Number of searched rows that must be clipped at one level. A star that is trailed along the rows gives one."""
 PROFILE_PX = np.arange(-64, 65)
@@ -63,9 +65,8 @@ def _find_level(image: NDArray[np.float32], mask: NDArray[np.int32], nominal: fl
         return None
 
     bands, columns = np.divmod(candidates, is_bright.shape[1])
-    levels = np.append(
-        _measure_bleeds(image, mask, bands, columns), _measure_clipped_tops(image, mask, BLEED_ROWS * np.unique(bands))
-    )
+    tops = _measure_clipped_tops(image, mask, min_level=MIN_BLEED_LEVEL * nominal)
+    levels = np.append(_measure_bleeds(image, mask, bands, columns), tops)
     return float(levels.min()) if len(levels) else None
 
 
@@ -85,9 +86,10 @@ def _measure_bleeds(
 
 
 def _measure_clipped_tops(
-    image: NDArray[np.float32], mask: NDArray[np.int32], rows: NDArray[np.intp]
+    image: NDArray[np.float32], mask: NDArray[np.int32], *, min_level: float
 ) -> NDArray[np.float32]:
     """Return the peaks of those rows whose brightest source is cut off at the same level as in other rows."""
+    rows = np.arange(0, len(image) - BLEED_ROWS, BLEED_ROWS)
     columns = image[rows].argmax(axis=1)
     peaks = image[rows, columns]
     profiles = image[rows[:, None], (columns[:, None] + PROFILE_PX) % image.shape[1]]
@@ -99,13 +101,21 @@ def _measure_clipped_tops(
         )
 
     is_source = (floors < MAX_OUTSIDE * peaks) & (mask[rows, columns] & NOT_FOR_STATISTICS == 0)
-    is_flat = is_source & (top >= MIN_TOP_PX) & (top >= MIN_TOP_FRACTION * fwhm)
-    peaks, top, shoulder, fwhm = (values[is_flat] for values in (peaks, top, shoulder, fwhm))
+    peaks, top, shoulder, fwhm = (values[is_source] for values in (peaks, top, shoulder, fwhm))
+    is_flat = (peaks > min_level) & (top >= MIN_TOP_PX) & (top >= MIN_TOP_FRACTION * fwhm)
+    levels = peaks[is_flat, None]
 
     # A shoulder is about one pixel wide, so it is measured in all rows of a level together.
-    is_same_level = np.abs(peaks[:, None] - peaks) < (1.0 - CLIPPED_LEVEL) * peaks
+    is_same_level = is_flat & (np.abs(levels - peaks) < (1.0 - CLIPPED_LEVEL) * peaks)
     is_sharp = is_same_level @ (shoulder - top) < MAX_SHOULDER_RATIO * (is_same_level @ (fwhm - shoulder))
-    return np.asarray(peaks[is_sharp & (is_same_level.sum(axis=1) >= MIN_CLIPPED_ROWS)])
+
+    # Defocus flattens the profile at any brightness, but clipping only at its own level.
+    is_fainter = (peaks > FAINTER_LEVELS[0] * levels) & (peaks < FAINTER_LEVELS[1] * levels)
+    with np.errstate(invalid="ignore"):
+        flank, usual_flank = (is_used @ (fwhm - top) / (is_used @ fwhm) for is_used in (is_same_level, is_fainter))
+    is_optical = flank > MAX_FLANK_RATIO * usual_flank
+
+    return np.asarray(levels[is_sharp & ~is_optical & (is_same_level.sum(axis=1) >= MIN_CLIPPED_ROWS), 0])
 
 
 def is_saturated(mask: NDArray[np.int32], x: NDArray[np.float64], y: NDArray[np.float64]) -> NDArray[np.bool_]:

@@ -30,6 +30,9 @@ from payloads.quality.zero_point import PACKAGED_VALUES_PATH, load_reference_val
 COUNT_METRICS = ("n_saturated_px", "n_bad_px", "n_sources", "n_stars", "n_star_like")
 """Metrics that are counts, and so scale with the number of rows."""
 
+MAX_STAR_AXIS_RATIO = 2.0
+"""Axis ratio up to which sources prove that an image is no spectrum."""
+
 
 @dataclass(frozen=True)
 class StarField:
@@ -102,7 +105,9 @@ class StarFieldMeasurer:
         )
 
     def _is_spectrum(self, frame: Frame, quality: QualityResult) -> bool:
-        has_stars = np.count_nonzero(quality.stars.is_psf) >= self._config.min_psf_stars
+        stars = quality.stars  # Pieces of a trace or of a sky line can pass for elongated stars.
+        is_compact = stars.major_px**2 < MAX_STAR_AXIS_RATIO * stars.sigma_px**2
+        has_stars = np.count_nonzero(stars.is_psf & is_compact) >= self._config.min_psf_stars
         if has_stars or self._config.mode:
             return False
         # Only a camera with one detector can be a spectrograph without saying so.

@@ -17,7 +17,7 @@ from payloads.mask import SAT, SUSPECT
 from payloads.quality.binning import average_blocks
 from payloads.quality.cores import replace_non_finite
 from payloads.quality.sky import SkyBackground, Sources, sky_level_at
-from payloads.quantiles import medians
+from payloads.quantiles import median, medians
 
 Cells = NDArray[np.float32]
 
@@ -28,6 +28,8 @@ CANDIDATES_PER_STAR = 4.4
 MIN_RELATIVE_HEIGHT, BRIGHT_PEAK_SIGMA = 0.5, 100.0
 """A further star must reach this fraction of the third highest peak, or this multiple of the noise. Fainter ones would
 only add noise to a quartile."""
+MAX_GLOW = 0.04
+"""Maximum level around a star, relative to its height. The stars in a cluster's core share its clumps, like second images."""
 NEAR_FWHM = 6.0
 """Half side of the fine cutouts [FWHM]. Closer peaks are often parts of one source."""
 FAR_CELL_FWHM, FAR_HALF_CELLS = 1.5, 48
@@ -73,7 +75,7 @@ def _measure_peaks(
 def _find_peaks(
     sky: SkyBackground, sources: Sources, mask: NDArray[np.int32] | None, *, fwhm_px: float, n_max: int
 ) -> list[complex]:
-    """Return the highest unsaturated peaks that are well apart, highest first."""
+    """Return the highest unsaturated peaks that are well apart and on a dark sky, highest first."""
     plane, block_px = sky.subtracted_image, sky.bin_factor
     side = 2 * round(0.25 * fwhm_px / block_px) + 1
     # A cluster of hot pixels or a cosmic ray is narrower than the stars, and would cut their light out of the stack.
@@ -84,7 +86,7 @@ def _find_peaks(
     for peak, height, is_saturated in _measure_peaks(sky, sources, mask, fwhm_px=fwhm_px, side=side):
         if is_saturated:
             saturated.append(peak)
-        else:
+        elif median(plane[_around(peak / block_px, NEAR_FWHM * fwhm_px / block_px)]) < MAX_GLOW * height:
             heights[peak] = height
         if len(heights) >= CANDIDATES_PER_STAR * n_max:
             break

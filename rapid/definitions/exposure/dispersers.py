@@ -11,7 +11,7 @@ _SPECTRUM_TYPE = re.compile(
 _DISPERSER_NAME = re.compile(r"holo|ronchi|blue300|grating|grism|lpmm|star ?analy[sz]er|\bSA-?[12]00\b", re.IGNORECASE)
 """Matches dispersers that are mounted in a filter wheel."""
 _DISPERSER_KEYS = (
-    "GRATING", "GRATNAME", "GRATNG_N", "GRISM", "GRISNAME", "GRISM_N", "ALGRNM", "DISPERSE", "DISPERSR", "DISPNAME",
+    "GRATING", "GRATNAME", "GRATNG_N", "GRATPOS", "GRISM", "GRISNAME", "GRISM_N", "ALGRNM", "DISPERSE", "DISPERSR", "DISPNAME",
     "ESO INS GRAT1 NAME", "ESO INS GRIS1 NAME",
 )  # fmt: skip
 _NO_DISPERSER = re.compile(

@@ -69,6 +69,19 @@ def test_many_saturated_stars_leave_a_full_stack_of_unsaturated_ones():
     assert len(stars.positions) == MAX_STARS
 
 
+def test_the_stars_in_the_core_of_a_cluster_are_left_out_of_the_stack():
+    core = 300 + 300j
+    glow = 2000 * np.exp(-(np.abs(X + 1j * Y - core) ** 2) / 40**2)
+    light = scatter_stars(moffat(FWHM_PX), np.full(12, 3000.0)) + glow
+    for angle in range(6):
+        position = core + 30 * np.exp(1j * angle)
+        add_stamp(light, 9000 * moffat(FWHM_PX) / moffat(FWHM_PX).max(), position.real, position.imag)
+    image = (light + np.random.default_rng(1).normal(500.0, 20.0, light.shape)).astype(np.float32)
+    quality = measure_quality(image, None, pixel_scale_arcsec=SCALE)
+    stars = cut_out_stars(image, None, quality.sky, quality.sources, fwhm_px=FWHM_PX)
+    assert np.abs(np.array(stars.positions) - core).min() > 40
+
+
 def test_images_that_almost_touch_are_displaced_light_although_they_leave_no_isolated_star():
     metrics = measure(make_star_field(smear((TIME > 0.55) * 2.2 * FWHM_PX * DIAGONAL), PEAKS))
     assert metrics["displaced_flux_fraction"] > 0.2

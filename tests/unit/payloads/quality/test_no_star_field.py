@@ -15,6 +15,7 @@ from tests.unit.payloads.quality.quality_images import make_frame, make_sky
 from tests.unit.payloads.quality.test_morphology import IMAGE_SIDE_PX, STARS, X, Y, draw_line, hot_pixels
 
 TRACE = 3000 * np.exp(-0.5 * ((Y - 300 - 0.03 * X) / 4) ** 2 - 0.5 * ((X - 250) / 170) ** 2)
+BANDED = TRACE * np.exp(-0.5 * ((Y - 300 - 0.03 * X) / 2.3) ** 2) * (1 + 0.6 * np.cos(X / 10))
 ARC = sum(
     draw_line((x, 80), (x + 9, 520), height, 2.0)
     for x, height in zip(range(60, 540, 67), (900, 4000, 3000) * 3, strict=False)
@@ -48,6 +49,8 @@ def expose(light):
         ({"GRATING": "blue300lpmm_qn1"}, True),
         ({"GRATNG_N": "1200/5000", "GRISM_N": "open"}, True),
         ({"GRATING": 600}, True),
+        ({"GRATPOS": "IN"}, True),
+        ({"GRATPOS": "OUT", "GRATID": "Wasatch600"}, False),
         ({"GRATING": "empty_1"}, False),
         ({"GRATING": "NO_GRATING", "DISPAXIS": 1}, False),
         ({"GRISM": "None", "DISPAXIS": 1}, False),
@@ -65,7 +68,11 @@ def test_the_header_of_an_arc_is_enough(camera):
     assert measure(camera, expose(STARS), IMAGETYP="COMP").metrics["quality_mode"] == "spectrum"
 
 
-@pytest.mark.parametrize("light", [TRACE, TRACE.T, ARC, ARC.T], ids=["trace", "upright trace", "arc", "lying arc"])
+@pytest.mark.parametrize(
+    "light",
+    [TRACE, TRACE.T, BANDED, ARC, ARC.T],
+    ids=["trace", "upright trace", "trace with bands", "arc", "lying arc"],
+)
 def test_the_pixels_show_a_spectrum(camera, light):
     metrics = measure(camera, expose(light + hot_pixels(100))).metrics
     assert metrics["quality_mode"] == "spectrum"

@@ -177,7 +177,14 @@ def test_saturation_below_the_nominal_level_is_found_in_the_pixels(level_fractio
 
 @pytest.mark.parametrize(
     "options",
-    [{}, {"fwhm_px": 6.0}, {"fwhm_px": 20.0}, {"donut_px": 30.0}, {"fwhm_px": 6.0, "donut_px": 50.0}],
+    [
+        {},
+        {"fwhm_px": 6.0},
+        {"fwhm_px": 20.0},
+        {"donut_px": 30.0},
+        {"fwhm_px": 6.0, "donut_px": 50.0},
+        {"fwhm_px": 8.0, "donut_px": 11.0},
+    ],
     ids=str,
 )
 def test_a_bright_or_defocused_first_order_is_not_saturated(options):
