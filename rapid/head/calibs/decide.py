@@ -9,7 +9,7 @@ from payloads.measured import as_finite_float
 from rapid.definitions.calib_kinds import calib_kind, kinds_built_after
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import ImageType
-from rapid.head.calibs.open_sequences import find_end_time, find_longest_interval
+from rapid.head.calibs.open_sequences import find_end_time
 from rapid.stores.results.models import ExposureSummary
 
 SEQUENCE_TYPES = frozenset({ImageType.BIAS.value, ImageType.DARK.value, ImageType.FLAT.value, ImageType.SPOT.value})
@@ -139,9 +139,7 @@ def _describe_builds(
     if announced_size := max(summary.series.size or 0 for summary in members if summary.series):
         is_over = len(members) >= announced_size
     elif len(members) >= MIN_SEQUENCE_LENGTH:
-        ends_at = find_end_time(
-            members, is_followed=is_followed, now=now, pause=SCRIPT_PAUSE + find_longest_interval(members)
-        )
+        ends_at = find_end_time(members, is_followed=is_followed, now=now, pause=SCRIPT_PAUSE)
         is_over = ends_at <= now
     else:
         is_over = False

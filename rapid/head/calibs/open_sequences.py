@@ -1,13 +1,21 @@
 """Decide when a calibration sequence of unknown length is over. Pure functions."""
 
-from collections.abc import Sequence
-from datetime import UTC, datetime, timedelta
+from collections.abc import Iterable, Sequence
+from datetime import datetime, timedelta
 from itertools import pairwise
+from statistics import median_low
 
+from rapid.definitions.exposure.times import as_utc
 from rapid.stores.results.models import ExposureSummary
 
 SETTLING_TIME = timedelta(seconds=8)
 """Time after the last result of a sequence during which further results are awaited."""
+
+PACE_MARGIN = 1.5
+"""Factor by which the next interval of a sequence may exceed the longest so far."""
+
+MIN_BREAK, MIN_BREAK_RATIO = timedelta(seconds=60), 5
+"""An interval that is this long, and this many times the usual one, is an observer's break. It says nothing of the pace."""
 
 
 def find_end_time(
@@ -18,28 +26,35 @@ def find_end_time(
     Parameters
     ----------
     is_followed
-        Whether an exposure that does not belong to it was taken afterwards.
+        Whether a later exposure shows that it is over.
     pause
-        The longest time that is expected between two of its exposures.
+        Time by which its next exposure may come later than its pace suggests.
     """
-    last_summary_at = max((summary.gathered_at for summary in sequence if summary.gathered_at is not None), default=now)
-    last_summary_at = last_summary_at.replace(tzinfo=last_summary_at.tzinfo or UTC)
+    summary_times = [as_utc(summary.gathered_at or now) for summary in sequence]
+    last_summary_at = max(summary_times)
     if is_followed:
         return last_summary_at + SETTLING_TIME
 
-    # For a live sequence, wait for the next exposure from the end of the last one. For archival raws that time is long
-    # past, so only `SETTLING_TIME` applies.
-    exposure_time = get_exposure_time(sequence[-1])
-    ended_at = last_summary_at
-    if (begin := sequence[-1].metadata.begin) is not None:
-        ended_at = min(last_summary_at, begin.replace(tzinfo=UTC) + exposure_time)
-    return max(last_summary_at, ended_at + pause + 1.5 * exposure_time) + SETTLING_TIME
+    starts = [as_utc(begin) for summary in sequence if (begin := summary.metadata.begin)] or summary_times
+    pace = max(_measure_pace(starts), get_exposure_time(sequence[-1]))
+
+    # By the camera's clock, the next exposure of archival raws is long overdue.
+    delivered_at = min(last_summary_at, starts[-1] + pace)
+    due_by_clock = delivered_at + PACE_MARGIN * pace + pause
+
+    # That clock may be wrong, or the files may come late. Then their arrival shows that the sequence is live.
+    arrival_pace = _measure_pace(summary_times)
+    due_by_arrival = last_summary_at + PACE_MARGIN * min(pace, arrival_pace)
+    return max(due_by_clock, due_by_arrival) + SETTLING_TIME
 
 
-def find_longest_interval(sequence: Sequence[ExposureSummary]) -> timedelta:
-    """Return the longest time between the starts of two successive exposures."""
-    starts = filter(None, (summary.metadata.begin for summary in sequence))
-    return max((later - earlier for earlier, later in pairwise(starts)), default=timedelta(0))
+def _measure_pace(times: Iterable[datetime]) -> timedelta:
+    """Return the longest interval between successive times, apart from any breaks."""
+    intervals = [later - earlier for earlier, later in pairwise(sorted(times))]
+    if not intervals:
+        return timedelta(0)
+    limit = max(MIN_BREAK, MIN_BREAK_RATIO * median_low(intervals))
+    return max(interval for interval in intervals if interval <= limit)
 
 
 def get_exposure_time(summary: ExposureSummary) -> timedelta:

@@ -3,7 +3,7 @@
 A session is a period of a night without a sky image and without a long break. Its exposures of one type and readout mode
 form a sequence, in whichever order the types were taken. Darks must also agree in exposure time and temperature, and flats
 in filter, telescope and rotator angle. A sequence is complete when another exposure has followed it, or when the next one is
-overdue. The functions are pure.
+overdue at its own pace. The functions are pure.
 """
 
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
@@ -74,7 +74,7 @@ def find_ungrouped_sequences(
             series = kind, CalibConditions.of(metadata).key(kind)
             valid_from = session_start if series in seen_series else _start_of_day(session_start, day_start_offset)
             seen_series.add(series)
-            ends_at = find_end_time(sequence, is_followed=sequence[-1] is not chronological[-1], now=now)
+            ends_at = find_end_time(sequence, is_followed=_is_followed(sequence, session, chronological[-1]), now=now)
             is_processed = all(item.exposure in timed_out_exposures or item.has_ended for item in sequence)
             calib_sequences.extend(
                 CalibSequence(
@@ -92,6 +92,13 @@ def find_ungrouped_sequences(
                 for built_kind in kinds_built_after(kind)
             )
     return calib_sequences
+
+
+def _is_followed(sequence: list[ExposureSummary], session: list[ExposureSummary], newest: ExposureSummary) -> bool:
+    """Return whether a later exposure shows that a sequence is over. One that takes turns with others may go on."""
+    ids = [summary.exposure for summary in session]
+    takes_turns = ids.index(sequence[-1].exposure) - ids.index(sequence[0].exposure) >= len(sequence)
+    return newest is not (session[-1] if takes_turns else sequence[-1])
 
 
 def _start_of_day(moment: datetime | None, day_start_offset: timedelta | None) -> datetime | None:

@@ -115,3 +115,14 @@ def test_a_pair_never_takes_a_half_of_the_previous_one(cards):
     assert all(summary.metadata.focus_z_mm < 0 for summary in summaries)
     assert choose_partner(summaries[3], summaries[:4]) is None
     assert [choose_partner(summaries[index], summaries).seq_num for index in (0, 1, 3, 4)] == [2, 1, 5, 4]
+
+
+def test_a_script_with_a_slow_readout_is_awaited():
+    pace = timedelta(minutes=3)
+    summaries = take({"kind": "bias", "n": 3})
+    start = summaries[0].gathered_at
+    for index, summary in enumerate(summaries):
+        summary.info |= {"begin": (start + index * pace).replace(tzinfo=None).isoformat(), "group_size": None}
+        summary.gathered_at = start + (index + 1) * pace
+    assert list_builds(summaries, after_s=pace.total_seconds()) == []
+    assert list_builds(summaries, after_s=2 * pace.total_seconds()) == [("bias", 3)]

@@ -65,8 +65,8 @@ def test_exposures_of_a_session_belong_together(kinds, groups):
 @pytest.mark.parametrize(
     ("kinds", "exposure_s", "after", "is_complete"),
     [
-        ("bbb", 0.0, SETTLING_TIME / 2, False),
-        ("bbb", 0.0, SETTLING_TIME, True),
+        ("bbb", 0.0, timedelta(seconds=90), False),
+        ("bbb", 0.0, timedelta(seconds=90) + SETTLING_TIME, True),
         ("ddd", 300.0, timedelta(seconds=400), False),
         ("ddd", 300.0, timedelta(seconds=800), True),
         ("dddr", 300.0, timedelta(seconds=20), True),
@@ -83,6 +83,29 @@ def test_a_sequence_is_complete_when_nothing_more_is_expected(kinds, exposure_s,
     summaries = make_summaries(kinds, exposure_s=exposure_s)
     (group,) = find_ungrouped_sequences(summaries, now=summaries[-1].gathered_at + after)
     assert group.is_complete is is_complete
+
+
+def delay(summaries, by: timedelta):
+    return [summary.model_copy(update={"gathered_at": summary.gathered_at + by}) for summary in summaries]
+
+
+@pytest.mark.parametrize("kinds", ["bbbbbbb", "ririririri"])
+@pytest.mark.parametrize("pace_s", [2, 20, 600])
+@pytest.mark.parametrize("clock_error", [timedelta(0), timedelta(hours=5)], ids=["right clock", "local time"])
+def test_no_sequence_is_complete_before_its_last_exposure(kinds, pace_s, clock_error):
+    """Each file arrives only when its readout has ended."""
+    summaries = delay(make_summaries(kinds, pause_s=pace_s), timedelta(seconds=pace_s) + clock_error)
+    for n, following in enumerate(summaries):
+        assert not any(one.is_complete for one in find_ungrouped_sequences(summaries[:n], now=following.gathered_at))
+
+
+def test_neither_a_break_nor_the_pace_of_archival_raws_delays_a_master():
+    live = make_summaries("b" * 300, pause_s=4)
+    del live[2:-4]
+    archival = [summary.model_copy(update={"gathered_at": LATER}) for summary in make_summaries("bbb")]
+    for summaries in (live, archival):
+        (group,) = find_ungrouped_sequences(summaries, now=summaries[-1].gathered_at + 2 * SETTLING_TIME)
+        assert group.is_complete
 
 
 def test_a_dark_waits_for_the_bias_of_its_session_though_that_was_taken_last():
