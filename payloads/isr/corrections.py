@@ -18,6 +18,7 @@ from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Amp
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.masters import BIAS_ALREADY_SUBTRACTED
+from rapid.definitions.exposure.processed_files import read_pedestal_adu
 from rapid.errors import PayloadError
 
 MAX_CACHED_VALUES = 512
@@ -58,8 +59,7 @@ class IsrInputsBuilder:
         inputs = replace(self.make_calib_inputs(frame, segments.amps, excluded), adc_max=self._adc_max(frame, segments))
         if "bias" in frame.info.applied_calibs:
             frame.applied.append(BIAS_ALREADY_SUBTRACTED)
-            # The program has added a constant to keep the counts positive. Programs differ in the sign that they write.
-            inputs = replace(inputs, pedestal_adu=abs(HeaderValues(frame.header).number("PEDESTAL") or 0.0))
+            inputs = replace(inputs, pedestal_adu=read_pedestal_adu(HeaderValues(frame.header)))
         return _with_gain_setting(inputs, frame) if self.config.gain else inputs
 
     def make_master_inputs(self, frame: Frame, amps: tuple[Amp, ...]) -> IsrInputs:

@@ -22,7 +22,7 @@ from rapid.definitions.camera.models import Amp, Box, describe_segment
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
-from rapid.definitions.exposure.processed_files import is_bias_subtracted
+from rapid.definitions.exposure.processed_files import is_bias_subtracted, read_pedestal_adu
 from rapid.errors import PayloadError
 
 FULL_RANGE_ADU = 65_535
@@ -76,18 +76,28 @@ def read_master(structure: FitsStructure, frame: Frame) -> Master:
     if frame.info.image_type is ImageType.DARK and _PER_SECOND.search(unit):
         segments *= np.float32(frame.info.dark_time_s or frame.info.exposure_time_s or 1.0)
     low, level = np.nanpercentile(segments[:, *amps[0].data.slices][:, ::7], (16, 50))
-    if frame.info.image_type is ImageType.FLAT:
+    is_flat = frame.info.image_type is ImageType.FLAT
+    is_calibrated = is_flat or is_bias_subtracted(values) or _lacks_offset(frame, amps[0], level=level, low=low)
+
+    pedestal_adu = read_pedestal_adu(values)
+    if is_calibrated and level > pedestal_adu / 2:  # A lower master has only inherited the key from its exposures.
+        segments -= np.float32(pedestal_adu)
+        level -= pedestal_adu
+
+    if is_flat:
         if not level > 0:
             raise PayloadError("the master flat has no light")
         segments *= np.float32(FLAT_LEVEL_ADU / level)
-        return Master(segments, amps, is_calibrated=True)
-    if is_bias_subtracted(values):
-        return Master(segments, amps, is_calibrated=True)
-    if frame.detector.amps[0].has_overscan and not amps[0].has_overscan:
-        return Master(segments, amps, is_calibrated=False)  # its level cannot tell, because the offset is gone anyway
-    bias = frame.calibs.get("bias") if frame.info.image_type is ImageType.DARK and not amps[0].has_overscan else None
-    half_offset = 0.0 if bias is None else 0.5 * float(np.median(bias.pixels[::16])) / amps[0].gain
-    return Master(segments, amps, is_calibrated=bool(level < max(half_offset, MIN_OFFSET_SIGMA * (level - low))))
+    return Master(segments, amps, is_calibrated)
+
+
+def _lacks_offset(frame: Frame, amp: Amp, *, level: float, low: float) -> bool:
+    """Return whether the median and the 16th percentile of a bias or dark show that the offset was subtracted [ADU]."""
+    if frame.detector.amps[0].has_overscan and not amp.has_overscan:
+        return False  # its level cannot tell, because the offset is gone anyway
+    bias = frame.calibs.get("bias") if frame.info.image_type is ImageType.DARK and not amp.has_overscan else None
+    half_offset = 0.0 if bias is None else 0.5 * float(np.median(bias.pixels[::16])) / amp.gain
+    return bool(level < max(half_offset, MIN_OFFSET_SIGMA * (level - low)))
 
 
 def _read_segments(structure: FitsStructure, frame: Frame) -> tuple[NDArray[np.float32], tuple[Amp, ...]]:

@@ -125,7 +125,7 @@ def format_header_lines(
             break
     else:
         lines.append(
-            f"  # image_type: KEY  {GUESS_MARKER} these files have no key that distinguishes bias, dark, flat and science"
+            f"  # image_type: KEY  {GUESS_MARKER} these files have no usual key that distinguishes bias, dark, flat and science"
         )
     has_filter = "physical_filter" in instrument_preset.headers or read_filter(values, instrument_preset) is not None
     if not has_filter and (similar_key := _find_text_key(structure, _FILTER_KEY_PATTERN)):

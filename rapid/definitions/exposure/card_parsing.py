@@ -14,9 +14,11 @@ Appending each card copies the whole text, so without a limit a damaged header c
 MAX_PIXELS = 1 << 26
 """Maximum number of pixels in a segment: far more than any CCD has, but within a worker's memory."""
 
-INTEGRATED_IMAGES, INTEGRATED_IMAGES_KEY = re.compile(rb" *ImageIntegration\.numberOfImages: *(\d{1,9})"), "NINTEGRA"
-"""The line of the history in which PixInsight counts the images of a stack, and the key under which we keep that count."""
+INTEGRATED_IMAGES_KEY, DARK_IN_HISTORY_KEY = "NINTEGRA", "DARKHIST"
+"""The keys under which we keep what the history says: the number of images in a stack, and that a dark was subtracted."""
 
+_INTEGRATED_IMAGES = re.compile(rb" *ImageIntegration\.numberOfImages: *(\d{1,9})")
+_DARK_SUBTRACTION = re.compile(rb" *(Auto |Adaptive )?Dark Subtraction( with Hot Pixel Removal)?\s*$", re.IGNORECASE)
 _NUMBER = re.compile(rb"[+-]?(\d+\.?\d*|\.\d+)([EeDd][+-]?\d+)?$")
 _INTEGER = re.compile(rb"[+-]?\d+$")
 
@@ -79,6 +81,13 @@ def parse_card(card: bytes) -> tuple[str | None, Any]:
     return None, None
 
 
+def parse_history(line: bytes) -> dict[str, int | bool]:
+    """Return the key that stands for a line of the history, as PixInsight or SBIG's CCDOps write it; usually none."""
+    if match := _INTEGRATED_IMAGES.match(line):
+        return {INTEGRATED_IMAGES_KEY: int(match[1])}
+    return {DARK_IN_HISTORY_KEY: True} if _DARK_SUBTRACTION.match(line) else {}
+
+
 def parse_cards(cards: Iterable[bytes]) -> dict[str, Any]:
     """Return the keys and values of the cards before ``END``."""
     header: dict[str, Any] = {}
@@ -91,8 +100,8 @@ def parse_cards(cards: Iterable[bytes]) -> dict[str, Any]:
             header[key], last_key = value, key
         elif is_end(card):
             break
-        elif match := INTEGRATED_IMAGES.match(card, 8):
-            header[INTEGRATED_IMAGES_KEY] = int(match[1])
+        elif card[:8] == b"HISTORY ":
+            header |= parse_history(card[8:])
         elif card[:8] == b"CONTINUE" and last_key is not None:
             continuation, previous = card[8:].strip(), header[last_key]
             if (

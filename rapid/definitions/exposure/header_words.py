@@ -1,6 +1,8 @@
 """Interpret the words that headers have for image types, filters and targets."""
 
 import re
+from collections.abc import Mapping
+from typing import Any
 
 from rapid.definitions.exposure.models import ImageType
 
@@ -24,6 +26,8 @@ _TYPE_SPELLINGS = {
 }
 
 _IMAGE_TYPES = {spelling: kind for kind, spellings in _TYPE_SPELLINGS.items() for spelling in spellings}
+
+_TYPE_NAME = re.compile(r"(bias|zero|dark|(dome|sky)?[ _]?flat|light|object|science)[ _]?(frame|field)?", re.IGNORECASE)
 
 _BAND = re.compile(r"(?:(?i:SDSS|Sloan|LSST)[ _.-]?)?([ugrizy])['ps]?(?:[_~. ].*)?")
 
@@ -55,6 +59,18 @@ def parse_image_type(*spellings: str | None) -> ImageType:
             if candidate in _IMAGE_TYPES:
                 return _IMAGE_TYPES[candidate]
     return ImageType.UNKNOWN
+
+
+def find_type_key(header: Mapping[str, Any]) -> str | None:
+    """Return a key whose value reads as an image type. Keys that are named like a type come first.
+
+    Examples
+    --------
+    >>> find_type_key({"OBJECT": "Dark Shark", "FILTER": "Dark", "PICTTYPE": "Dark Frame"})
+    'PICTTYPE'
+    """
+    keys = [key for key, value in header.items() if _TYPE_NAME.fullmatch(str(value))]
+    return min(keys, key=lambda key: "TYP" not in key, default=None)
 
 
 def filter_to_band(physical_filter: str | None) -> str | None:

@@ -13,6 +13,7 @@ from typing import Any, Literal
 from pydantic import Field
 
 from rapid.base.text.site_files import read_yaml
+from rapid.definitions.exposure.card_parsing import DARK_IN_HISTORY_KEY
 from rapid.definitions.exposure.common_keys import EXPOSURE_TIME_KEYS, IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
@@ -25,7 +26,7 @@ MAX_STACKED = 100_000
 """Maximum number of exposures in a stack. A higher count is an error."""
 
 _BIAS_KEYS = ("ZEROCOR", "BIASCOR", "BIASCORR", "SUBBIAS", "SUBTRACT_BIAS")
-_DARK_KEYS = ("DARKCOR", "DARKCORR", "SUBDARK", "SUBTRACT_DARK")
+_DARK_KEYS = ("DARKCOR", "DARKCORR", "SUBDARK", "SUBTRACT_DARK", DARK_IN_HISTORY_KEY)
 _FLAT_KEYS = ("FLATCOR", "FLATCORR", "FLAT_CORRECT")
 _PROCESSING_KEYS = (*_BIAS_KEYS, *_DARK_KEYS, *_FLAT_KEYS, "CALSTAT", "CCDPROC", "PROCTYPE")
 _STEP_NOT_APPLIED = re.compile(
@@ -191,6 +192,11 @@ def list_applied_calibs(values: HeaderValues) -> tuple[str, ...]:
     if _is_step_applied(values, "D", _DARK_KEYS):
         return "bias", "dark"
     return ("bias",) if is_bias_subtracted(values) else ()
+
+
+def read_pedestal_adu(values: HeaderValues) -> float:
+    """Return the constant that a program has added to keep the counts positive. Programs differ in the sign that they write."""
+    return abs(values.number("PEDESTAL") or 0.0)
 
 
 def _is_step_applied(values: HeaderValues, letter: str, keys: tuple[str, ...]) -> bool:

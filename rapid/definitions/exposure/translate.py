@@ -18,7 +18,7 @@ from rapid.definitions.camera.purposes import match_purpose
 from rapid.definitions.exposure.common_keys import describe_early_date, has_rubin_headers, with_standard_keys
 from rapid.definitions.exposure.focuser_keys import with_focuser_keys
 from rapid.definitions.exposure.header_values import HeaderValues
-from rapid.definitions.exposure.header_words import NO_TARGET, parse_image_type
+from rapid.definitions.exposure.header_words import NO_TARGET, find_type_key, parse_image_type
 from rapid.definitions.exposure.identity import choose_camera
 from rapid.definitions.exposure.masters import as_master_header, find_master_type
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
@@ -34,7 +34,7 @@ from rapid.errors import ConfigurationError, HeaderError
 _TYPE_REMEDY = "To correct that, write IMAGETYP, or name its key in the camera's definition (headers.image_type)."
 _UNTYPED_ASSUMPTION = (
     "The image type (IMAGETYP) is missing or unknown, so it is judged as an exposure of the sky. Calibration frames "
-    f"without a type are recognised in folders called biases, darks and flats. {_TYPE_REMEDY}"
+    "without a type are recognised in folders called biases, darks and flats."
 )
 _STACK_ASSUMPTION = (
     "It is taken for a stack whose sub-frames are not there, so it counts with its total time, and gets no calibs. "
@@ -143,8 +143,21 @@ def _translate_ordinary(
     if "n_stacked" in changes:  # a mode of their own keeps stacks out of the baselines of single exposures
         changes["readout_mode"] = f"stack,{info.readout_mode}".removesuffix(",")
     elif info.image_type is ImageType.UNKNOWN:
-        changes["assumption"] = _UNTYPED_ASSUMPTION
+        changes["assumption"] = f"{_UNTYPED_ASSUMPTION} {_describe_type_remedy(header)}"
+
+    if header.get("PEDESTAL") not in (None, "") and HeaderValues(header).number("PEDESTAL") is None:
+        note = f"PEDESTAL is {header['PEDESTAL']!r:.40}, which is not a number, so no pedestal is subtracted."
+        changes["assumption"] = f"{changes.get('assumption', '')} {note}".lstrip()
     return info, changes
+
+
+def _describe_type_remedy(header: Mapping[str, Any]) -> str:
+    if (key := find_type_key(header)) is None:
+        return _TYPE_REMEDY
+    return (
+        f"{key} is {header[key]!r}. If that is the type, add the line `image_type: {key}` below `headers:` in the "
+        "camera's definition."
+    )
 
 
 def _apply_origin(header: Mapping[str, Any], path: str, camera: Camera) -> tuple[Mapping[str, Any], dict[str, Any]]:

@@ -16,7 +16,7 @@ from xml.parsers import expat
 import numpy as np
 from numpy.typing import NDArray
 
-from rapid.definitions.exposure.card_parsing import INTEGRATED_IMAGES, INTEGRATED_IMAGES_KEY, MAX_PIXELS, parse_value
+from rapid.definitions.exposure.card_parsing import INTEGRATED_IMAGES_KEY, MAX_PIXELS, parse_history, parse_value
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES, CardValue, header
 from rapid.definitions.exposure.xisf_blocks import read_block
 from rapid.errors import CorruptRawError, NotFitsError, TruncatedRawError
@@ -201,8 +201,8 @@ def _read_keywords(root: Element, image: Element, content: bytes) -> dict[str, C
         key = keyword.get("name", "").strip()
         if _KEY.fullmatch(key) and not _STRUCTURE_KEY.fullmatch(key.upper()):
             keywords.setdefault(key, _parse_value(key, keyword.get("value", "")[:MAX_TEXT_BYTES]))
-        elif key == "HISTORY" and (match := INTEGRATED_IMAGES.match(keyword.get("comment", "").encode())):
-            keywords.setdefault(INTEGRATED_IMAGES_KEY, int(match[1]))
+        elif key == "HISTORY":
+            keywords |= parse_history(keyword.get("comment", "").encode())
     if (image_type := image.get("imageType", "")).startswith("Master"):
         keywords["IMAGETYP"] = image_type.replace("Master", "Master ")  # the keyword may be that of its inputs
     from_properties: dict[str, CardValue] = {"IMAGETYP": image.get("imageType")}

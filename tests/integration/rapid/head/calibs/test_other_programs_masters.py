@@ -121,3 +121,17 @@ def test_masters_in_xisf_without_the_name_of_the_camera(tmp_path, small_night, j
     judged = judge()
     assert judged.exposures["light"].calibs == ("bias", "dark", "flat")
     assert_calibrated(judged.calibrate("light").image)
+
+
+@pytest.mark.parametrize("added_adu", [100, 0], ids=["added", "only inherited"])
+def test_the_pedestal_of_a_master_is_subtracted(tmp_path, small_night, judge, added_adu):
+    paths = take_calibrations(tmp_path / "maxim")
+    means = {kind: np.mean([fits.getdata(path) for path in paths[kind]], axis=0) for kind in paths}
+    header = fits.getheader(paths["dark"][0])
+    header.update(CALSTAT="BM", PEDESTAL=-100)
+    dark = means["dark"] - means["bias"] + added_adu
+    fits.writeto(small_night.folder / "master_dark.fits", dark.astype(np.float32), header)
+    small_night.biases()
+    small_night.flats()
+    small_night.light()
+    assert_calibrated(judge().calibrate("light").image)
