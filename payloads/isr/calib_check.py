@@ -7,20 +7,22 @@ a setting may be missing. The sample is corrected with one calib after the other
 import math
 from collections.abc import Iterator
 from dataclasses import dataclass
-from functools import cached_property
 
 import numpy as np
 
 from payloads import quantiles
+from payloads.isr.calib_difference import MAX_SKY_GRADIENT
 from payloads.isr.pixel_sample import (
     ROWS_PER_CELL,
     SHARPENED_VARIANCE,
     Sample,
     SampledCalibs,
     SampleGrid,
+    fit_plane,
     measure_mean_square,
     measure_scatter,
 )
+from rapid.definitions.calib_admission import HARMLESS_NOISE_FRACTION
 
 MAX_CELLS = 16
 """Number of cells along each axis of the image, in which the sky level is measured. Every exposure pays for them."""
@@ -35,19 +37,8 @@ MAX_DEFICIT_SIGMA = {"bias": 3.0, "dark": 1.0}
 The limit is wider for a calib that removes the offset, because the image would be further from the truth without it.
 """
 
-
-@dataclass(frozen=True)
-class _StructureLimit:
-    """A calib adds structure if it raises the scatter of the sky by a factor, and by an amount that matters."""
-
-    factor: float
-    noise_fraction: float
-    sky_fraction: float
-
-
-CURVED_STRUCTURE = _StructureLimit(factor=1.5, noise_fraction=0.5, sky_fraction=0.015)
-TILTED_STRUCTURE = _StructureLimit(factor=3.0, noise_fraction=1.0, sky_fraction=0.03)
-"""The limit is wider if the tilt counts, because the gradient of the real sky may happen to cancel that of a good calib."""
+MAX_UNEVENNESS_RATIO, MIN_ADDED_SKY_FRACTION = 1.5, 0.015
+"""A calib adds structure if it raises the scatter of the sky by this factor, and by more than a harmless amount."""
 
 MAX_ERROR_RATIO = 1.04
 """Factor by which a calib may raise the error of a pixel. The sample misses most hot columns, which it would remove."""
@@ -88,30 +79,13 @@ class _Cells:
         first_rows = signal[::ROWS_PER_CELL].reshape(len(signal) // ROWS_PER_CELL, -1, grid.cell_width)
         is_constant = (first_rows == first_rows[..., :1]).all(axis=2)
         levels = grid.measure_levels(signal)
-        self._is_used = np.isfinite(levels) & ~is_constant
-        self.signal_levels = levels[self._is_used]
-        self.is_usable = self._is_used.mean() > 0.5
-
-    @cached_property
-    def _planes(self) -> Sample:
-        """An orthonormal basis of the planes through the cells."""
-        y, x = np.nonzero(self._is_used)
-        return np.linalg.qr(np.column_stack([np.ones(len(x)), x, y]))[0].astype(np.float32)
+        self.is_used = np.isfinite(levels) & ~is_constant
+        self.signal_levels = levels[self.is_used]
+        self.is_usable = self.is_used.mean() > 0.5
 
     def measure_levels(self, sample: Sample) -> Sample:
         """Return the median of each cell."""
-        return np.asarray(self.grid.measure_levels(sample)[self._is_used])
-
-    def measure_scatter(self, levels: Sample, *, with_tilt: bool) -> float:
-        """Return the scatter of the cells' levels.
-
-        With the tilt, it is a robust value that ignores a galaxy or a glowing corner. Without it, it is the standard
-        deviation about the best plane, which includes small features such as the shadows of dust.
-        """
-        if with_tilt:
-            low, high = quantiles.percentiles(levels, 16, 84)
-            return (high - low) / 2
-        return float(np.std(levels - self._planes @ (levels @ self._planes)))
+        return np.asarray(self.grid.measure_levels(sample)[self.is_used])
 
 
 @dataclass(frozen=True)
@@ -174,11 +148,12 @@ def find_calib_problems(
         yield from _check_noise("flat", [before], after, noise)
 
 
-def is_less_noisy(grid: SampleGrid, image: Sample, other: Sample) -> bool:
-    """Return whether one calibration of an image has a clearly smaller error, even if the other has the right levels."""
+def compare_errors(grid: SampleGrid, image: Sample, other: Sample) -> bool | None:
+    """Return whether one calibration of an image has a smaller error, whichever has the right levels; None if not clear."""
     noise = measure_scatter(grid.sharpen(image)[::ROWS_PER_CELL]) / math.sqrt(SHARPENED_VARIANCE)
     first, second = (_Stage.of(grid.measure_levels(each), grid.sharpen(each), noise) for each in (image, other))
-    return noise > 0 and _measure_error_ratio([first], second, noise) > MAX_ERROR_RATIO
+    better, worse = sorted((first, second), key=lambda stage: stage.variance)
+    return better is first if noise > 0 and _measure_error_ratio([better], worse, noise) > MAX_ERROR_RATIO else None
 
 
 def _measure_error_ratio(others: list[_Stage], stage: _Stage, noise: float) -> float:
@@ -211,13 +186,17 @@ def _check_sign(kind: str, before: Sample, after: Sample, noise: float, max_sigm
 def _describe_structure(cells: _Cells, before: Sample, after: Sample, noise: float) -> str | None:
     """Return a clause if a calib makes the sky less even."""
     sky = abs(quantiles.median(after))
-    for limit, with_tilt in ((TILTED_STRUCTURE, True), (CURVED_STRUCTURE, False)):
-        min_added = max(limit.noise_fraction * noise, limit.sky_fraction * sky)
-        if np.ptp(after) <= min_added:
-            continue
-        old, new = (cells.measure_scatter(levels, with_tilt=with_tilt) for levels in (before, after))
-        if new > limit.factor * old and new**2 - old**2 > min_added**2:
-            return f"adds structure to the sky (its unevenness rises from {old:.1f} to {new:.1f} e⁻)"
+    min_added = max(HARMLESS_NOISE_FRACTION * noise, MIN_ADDED_SKY_FRACTION * sky)
+    if np.ptp(after) <= min_added:
+        return None
+
+    # The calib's tilt counts only as far as no gradient of the sky can have cancelled it in the raw.
+    old_plane, new_plane = fit_plane(before, cells.is_used), fit_plane(after, cells.is_used)
+    tilt = max(np.std(new_plane - old_plane) - MAX_SKY_GRADIENT * sky, 0.0)
+    old, new = np.std(before - old_plane), np.std(after - new_plane)
+    for smaller, larger in ((old, new), (np.std(before), math.hypot(new, tilt))):
+        if larger > MAX_UNEVENNESS_RATIO * smaller and larger**2 - smaller**2 > min_added**2:
+            return f"adds structure to the sky (its unevenness rises from {smaller:.1f} to {larger:.1f} e⁻)"
     return None
 
 

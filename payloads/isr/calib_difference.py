@@ -1,8 +1,8 @@
 """Measure how two calibs of a kind differ, and which of them an image of the sky supports.
 
 If the new calib is right, an image that was calibrated with the old one shows their difference. The difference is split
-into single pixels, patches and a smooth part, because the sky hides each in another way: by noise, by stars and nebulae,
-and by its gradient. No image can show an even level, which looks like more sky.
+into single pixels, patches, a curved part and a tilt, because the sky hides each in another way: by noise, by stars, by
+nebulae and by its gradient. No image can show an even level, which looks like more sky.
 """
 
 import math
@@ -19,6 +19,7 @@ from payloads.isr.pixel_sample import (
     Sample,
     SampledCalibs,
     SampleGrid,
+    fit_plane,
     measure_mean_square,
     measure_median,
     measure_scatter,
@@ -41,8 +42,19 @@ PATCH_WEIGHT = 4.0
 MIN_DECISION_SIGMA = 3.0
 MIN_DECISIVE_FRACTION = 0.05
 """Fraction of the difference that the sky must show clearly for a decision."""
-MIN_SMOOTH_FRACTION = 0.5
-"""The same for the smooth part of flats. A moonlit sky can imitate it, and must not outvote dust that it is too dark to show."""
+
+MAX_SKY_GRADIENT = 0.1 / math.sqrt(12)
+"""The rms of a gradient of 10 % across the field, as from the Moon or a town, relative to the level of the sky."""
+EVEN_SKY_FRACTION = 0.2
+"""Fraction of a tilt that may remain in an even sky. A gradient seldom matches a tilt so well in size and direction."""
+
+
+class _Parts(NamedTuple):
+    """The parts of an image of cells, about its mean. They are NaN where a cell is."""
+
+    tilt: Sample
+    curved: Sample
+    patches: Sample
 
 
 class _Vote(NamedTuple):
@@ -114,44 +126,49 @@ class CalibDifference:
         return self.grid.measure_levels(self.pixels)
 
     @cached_property
-    def _parts(self) -> tuple[Sample, Sample]:
-        smooth, patches = _split(self._levels)
-        return smooth, patches * (np.abs(patches) > MIN_FEATURE_SIGMA * measure_scatter(patches))
+    def _parts(self) -> _Parts:
+        tilt, curved, patches = _split(self._levels)
+        return _Parts(tilt, curved, patches * (np.abs(patches) > MIN_FEATURE_SIGMA * measure_scatter(patches)))
 
     @property
     def smooth_variance(self) -> float:
         """The variance of the smooth part, as from a shadow or from stray light."""
-        return measure_mean_square(self._parts[0])
+        return measure_mean_square(self._parts.tilt + self._parts.curved)
 
     @property
     def patch_variance(self) -> float:
         """The mean square of the significant patches, as from dust."""
-        return measure_mean_square(self._parts[1])
+        return measure_mean_square(self._parts.patches)
 
     def is_shown_by(self, image: Sample, *, level_tolerance_e: float) -> bool | None:
         """Return whether a sky image that was calibrated with the old calib supports the new one; None if it cannot tell."""
         sky = _measure_colour_levels(image)
-        scale = max(float(sky.mean()), 0.0) if self.is_relative else 1.0
+        sky_e = max(float(sky.mean()), 0.0)
+        scale = sky_e if self.is_relative else 1.0
         image = image - sky
         levels = self.grid.measure_levels(image)
         if np.isfinite(levels + self._levels).mean() < 0.5:
             return None
 
-        smooth, patches = _split(_mask_sources(levels, scale * self._levels))
-        patch_vote = _vote_on_cells(scale * self._parts[1], patches)
+        shown = _split(_mask_sources(levels, scale * self._levels))
+        patch_vote = _vote_on_cells(scale * self._parts.patches, shown.patches)
+        patch_vote = patch_vote._replace(weight=PATCH_WEIGHT * patch_vote.weight)
+        pixel_vote = _vote_on_pixels(scale * self.grid.sharpen(self.pixels), self.grid.sharpen(image))
+        fine_weight = patch_vote.weight + pixel_vote.weight
         votes = (
-            _vote_on_cells(scale * self._parts[0], smooth),
-            patch_vote._replace(weight=PATCH_WEIGHT * patch_vote.weight),
-            _vote_on_pixels(scale * self.grid.sharpen(self.pixels), self.grid.sharpen(image)),
+            _vote_on_tilt(scale * self._parts.tilt, shown, sky_e=sky_e, fine_weight=fine_weight),
+            _vote_on_cells(scale * self._parts.curved, shown.curved),
+            patch_vote,
+            pixel_vote,
         )
 
         unseen = max(self.level_rise - level_tolerance_e, 0.0) ** 2
         is_better = sum(vote.expected_gain for vote in votes) > unseen
-        smooth_support, *fine_support = (vote.weight * vote.supports(is_better=is_better) for vote in votes)
+        supports = [vote.weight * vote.supports(is_better=is_better) for vote in votes]
+        if self.is_relative and sum(supports[:2]) < fine_weight:
+            del supports[:2]  # A nebula can imitate them, and must not outvote dust that the sky is too dark to show.
         total = sum(vote.weight for vote in votes) + unseen
-        if self.is_relative and smooth_support < MIN_SMOOTH_FRACTION * total:
-            smooth_support = 0.0
-        return is_better if smooth_support + sum(fine_support) > MIN_DECISIVE_FRACTION * total else None
+        return is_better if sum(supports) > MIN_DECISIVE_FRACTION * total else None
 
 
 def _measure_colour_levels(sample: Sample) -> Sample:
@@ -169,29 +186,45 @@ def _smooth(levels: Sample) -> Sample:
     return np.asarray(cv2.GaussianBlur(levels, (0, 0), sigma_x, sigmaY=sigma_y), dtype=np.float32)
 
 
-def _split(levels: Sample) -> tuple[Sample, Sample]:
-    """Return the smooth part of the cells' levels about its mean, and the rest. Both are NaN where a level is."""
+def _split(levels: Sample) -> _Parts:
     is_valid = np.isfinite(levels)
     if not is_valid.any():
-        return levels, levels
+        return _Parts(levels, levels, levels)
 
     # A plane is taken out first, because smoothing would turn a gradient into patches along the edges.
-    design = np.dstack((np.ones(levels.shape), *np.indices(levels.shape)))
-    plane = design @ np.linalg.lstsq(design[is_valid], levels[is_valid], rcond=None)[0]
-    curved = (levels - plane).astype(np.float32)
-    patches = curved - _smooth(np.asarray(cv2.medianBlur(_fill(curved), 3), dtype=np.float32))
-    smooth = levels - patches
-    return smooth - smooth[is_valid].mean(), patches
+    rest = levels.copy()
+    rest[is_valid] -= fit_plane(levels[is_valid], is_valid)
+    patches = rest - _smooth(np.asarray(cv2.medianBlur(_fill(rest), 3), dtype=np.float32))
+    tilt, curved = levels - rest, rest - patches
+    return _Parts(tilt - tilt[is_valid].mean(), curved - curved[is_valid].mean(), patches)
 
 
 def _mask_sources(levels: Sample, difference: Sample) -> Sample:
     """Return the levels of an image with NaN in the cells that stand out with the old calib and with the new one."""
     levels = levels + np.float32(0) * difference
     for _ in range(2):  # Bright sources hide the faint ones from the first pass.
-        with_old, with_new = _split(levels)[1], _split(levels - difference)[1]
+        with_old, with_new = _split(levels).patches, _split(levels - difference).patches
         scatter = min(measure_scatter(with_old), measure_scatter(with_new))
         levels[np.minimum(with_old, with_new) > MIN_SOURCE_SIGMA * scatter] = np.nan
     return levels
+
+
+def _vote_on_tilt(tilt: Sample, shown: _Parts, *, sky_e: float, fine_weight: float) -> _Vote:
+    """Vote for a calib if it makes the sky more even than the other one could under any usual gradient.
+
+    Only the size of the remaining gradient counts, so the vote stays the same when the field is turned. A small tilt could
+    be cancelled. It counts only if the calibs have the same dust and pixels, so that nothing else can tell them apart.
+    """
+    weight = measure_mean_square(tilt)
+    size = math.sqrt(weight)
+    tolerance = (size - MAX_SKY_GRADIENT * sky_e) / 2
+    if fine_weight < MIN_DECISIVE_FRACTION * weight:
+        tolerance = max(tolerance, EVEN_SKY_FRACTION * size)
+
+    for amplitude in (0.0, 1.0):
+        if np.nanstd(shown.tilt - amplitude * tilt) < tolerance:
+            return _Vote(weight, amplitude, max(measure_scatter(shown.patches) / math.sqrt(weight * tilt.size), 1e-6))
+    return _Vote(weight)
 
 
 def _vote_on_cells(pattern: Sample, image: Sample) -> _Vote:

@@ -1,4 +1,4 @@
-"""Choose the calibs of one image of the sky. The choice holds for that image only, and changes no calib.
+"""Choose the calibs of one image of the sky, or the master for a single flat. The choice holds for that image only.
 
 The candidates come from `rapid.stores.calibs.decide`. If a kind has several, the image compares them
 (`payloads.isr.calib_difference`). It then does without any calib that would make it worse (`payloads.isr.calib_check`).
@@ -11,13 +11,15 @@ from typing import NamedTuple
 import numpy as np
 
 from payloads.isr import calib_check, calib_difference
-from payloads.isr.calib_check import CalibProblem, find_calib_problems, is_less_noisy
+from payloads.isr.calib_check import CalibProblem, compare_errors, find_calib_problems
 from payloads.isr.calib_difference import CalibDifference
 from payloads.isr.inputs import IsrInputs
-from payloads.isr.pixel_sample import Sample, SampledCalibs, SampleGrid
+from payloads.isr.pixel_sample import Sample, SampledCalibs, SampleGrid, measure_median
 from payloads.plugin import CalibPlane, CalibsWithAlternatives, Frame
 from rapid.definitions.calib_admission import COMPARED_KINDS, find_level_tolerance_e
-from rapid.definitions.exposure.calib_trials import REFUSED_METRIC, CalibTrials, format_reasons
+from rapid.definitions.exposure.calib_conditions import DARK_DOUBLING_C
+from rapid.definitions.exposure.calib_trials import REFUSED_METRIC, CalibTrials
+from rapid.definitions.exposure.models import ImageType
 
 
 class _Preference(NamedTuple):
@@ -51,17 +53,22 @@ class CalibReview:
     def run(self, inputs: IsrInputs) -> IsrInputs:
         """Return the corrections to apply, which are ``inputs`` unless the frame has other calibs afterwards."""
         frame, calibs = self._frame, self._frame.calibs
-        has_calibs = not frame.calib_ids.keys().isdisjoint(COMPARED_KINDS)
-        if not (has_calibs and frame.info.image_type.is_sky and isinstance(calibs, CalibsWithAlternatives)):
-            return inputs
         grid = SampleGrid.of(inputs.layout, max_cells=calib_check.MAX_CELLS)
-        if grid is None:
+        if grid is None or not isinstance(calibs, CalibsWithAlternatives):
+            return inputs
+        if frame.info.image_type is ImageType.FLAT:
+            frame.calibs, _ = self._choose(calibs, ["flat"], inputs)
+        if not frame.info.image_type.is_sky or frame.calib_ids.keys().isdisjoint(COMPARED_KINDS):
             return inputs
 
         counts = self._read_counts(grid)
         refused: dict[str, str] = {}
         while True:
-            chosen, preferences = self._choose(calibs, inputs, grid, counts)
+            kinds = [kind for kind in COMPARED_KINDS if kind in frame.calib_ids]
+            chosen, preferences = self._choose(calibs, kinds, inputs)
+            if preference := self._try_bias_of_dark(chosen, grid, counts):
+                preferences.append(preference)
+                chosen = chosen.with_choice("bias", preference.winner)
             if chosen is not frame.calibs:
                 frame.calibs = chosen
                 inputs = self._make_inputs(frame)
@@ -76,33 +83,26 @@ class CalibReview:
             calibs = calibs.without(calib_id, refused[calib_id])
 
     def _choose(
-        self, calibs: CalibsWithAlternatives, inputs: IsrInputs, grid: SampleGrid, counts: Sample
+        self, calibs: CalibsWithAlternatives, kinds: list[str], inputs: IsrInputs
     ) -> tuple[CalibsWithAlternatives, list[_Preference]]:
         """Return the calibs with the best candidate of each kind, and what has decided that."""
         preferences = []
-        for kind in COMPARED_KINDS:
-            challengers = calibs.list_candidates(kind)[1:] if kind in self._frame.calib_ids else []
-            for challenger in challengers:
+        for kind in kinds:
+            for challenger in calibs.list_candidates(kind)[1:]:
                 if preference := self._compare(calibs, kind, challenger, inputs):
                     preferences.append(preference)
                     calibs = calibs.with_choice(kind, preference.winner)
-
-        if preference := self._try_bias_of_dark(calibs, grid, counts):
-            preferences.append(preference)
-            calibs = calibs.with_choice("bias", preference.winner)
         return calibs, preferences
 
-    def _sample(self, grid: SampleGrid, inputs: IsrInputs) -> SampledCalibs:
-        return SampledCalibs.of(grid, inputs, faulty_amps=self._faulty_amps)
-
     def _sample_with(self, grid: SampleGrid, calibs: CalibsWithAlternatives) -> SampledCalibs:
-        return self._sample(grid, self._make_inputs(replace(self._frame, calibs=calibs)))
+        inputs = self._make_inputs(replace(self._frame, calibs=calibs))
+        if self._frame.info.image_type is ImageType.FLAT and (flat := calibs.get("flat")):
+            inputs = replace(inputs, flat=flat.pixels)  # Only its verification applies it.
+        return SampledCalibs.of(grid, inputs, faulty_amps=self._faulty_amps)
 
     def _try_bias_of_dark(self, calibs: CalibsWithAlternatives, grid: SampleGrid, counts: Sample) -> _Preference | None:
         """Prefer the bias that the dark was made with, if that is clearly better. Only its noise cancels."""
-        if not self._frame.calib_ids.keys() >= {"bias", "dark"}:
-            return None
-        bias, dark = calibs.get("bias"), calibs.get("dark")
+        bias, dark = (calibs.get(kind) if kind in self._frame.calib_ids else None for kind in ("bias", "dark"))
         if bias is None or dark is None or bias.is_trusted or dark.calib_ids.get("bias") in {None, bias.calib_id}:
             return None
         if (own_bias := calibs.find_by_id("bias", dark.calib_ids["bias"])) is None:
@@ -110,11 +110,10 @@ class CalibReview:
 
         paired = calibs.with_choice("bias", own_bias)
         images = (self._sample_with(grid, choice).calibrate(counts) for choice in (paired, calibs))
-        if not is_less_noisy(grid, *images):
+        if not compare_errors(grid, *images):
             return None
-        return _Preference(
-            "bias", own_bias, bias, f"the dark was made with {own_bias.calib_id}, whose noise it cancels"
-        )
+        reason = f"the dark was made with {own_bias.calib_id}, whose noise it cancels"
+        return _Preference("bias", own_bias, bias, reason)
 
     def _compare(
         self, calibs: CalibsWithAlternatives, kind: str, challenger: CalibPlane, inputs: IsrInputs
@@ -130,8 +129,20 @@ class CalibReview:
         tolerance_e = find_level_tolerance_e(
             kind, noise_e=noise_e, has_overscan=self._frame.detector.amps[0].has_overscan
         )
+        if kind == "dark" and newer.conditions and new.dark is not None:  # A warmer sensor explains a higher level.
+            warming_c = max(newer.conditions.measure_warming_c(older.conditions), 0.0)
+            tolerance_e += measure_median(new.dark) * warming_c / DARK_DOUBLING_C
+
+        counts = self._read_counts(grid)
+        with_old = old.calibrate(counts)
         difference = CalibDifference.between(grid, kind, new=new, old=old)
-        is_newer_better = difference.is_shown_by(old.calibrate(self._read_counts(grid)), level_tolerance_e=tolerance_e)
+        is_newer_better = None
+        if kind == "dark" and difference.level_rise <= tolerance_e:
+            # Darks of other lengths and temperatures differ in every pixel, and a closer one may be too noisy.
+            with_new = new.calibrate(counts)
+            is_newer_better = compare_errors(grid, with_new + measure_median(with_old - with_new), with_old)
+        if is_newer_better is None:
+            is_newer_better = difference.is_shown_by(with_old, level_tolerance_e=tolerance_e)
         if is_newer_better is None:
             return None
 
@@ -141,13 +152,14 @@ class CalibReview:
     def _find_refusal(self, grid: SampleGrid, counts: Sample, inputs: IsrInputs) -> CalibProblem | None:
         """Return the first problem for which a calib is left out. Report it, or else the first harm that remains."""
         frame = self._frame
-        calibs = {kind: frame.calibs.get(kind) for kind in COMPARED_KINDS if kind in frame.calib_ids}
+        calibs = {kind: frame.calibs.get(kind) for kind in frame.calib_ids}
         trusted_kinds = {kind for kind, calib in calibs.items() if calib and calib.is_trusted}
         dark = calibs.get("dark")
         includes_bias = bool(dark and dark.conditions and dark.conditions.includes_bias)
 
+        sampled = SampledCalibs.of(grid, inputs, faulty_amps=self._faulty_amps)
         tolerated = []
-        for problem in find_calib_problems(grid, counts, self._sample(grid, inputs), dark_includes_bias=includes_bias):
+        for problem in find_calib_problems(grid, counts, sampled, dark_includes_bias=includes_bias):
             if problem.is_refused and problem.kind not in trusted_kinds:
                 if problem.is_fault:
                     self._report(problem, f"A master {problem.kind} was not applied, because it {problem.effect}")
@@ -166,7 +178,7 @@ class CalibReview:
         """Record the choice in the frame, and describe it in its metrics."""
         frame = self._frame
         candidates = {}
-        for kind in frame.calib_ids.keys() & set(COMPARED_KINDS):
+        for kind in frame.calib_ids.keys() & COMPARED_KINDS:
             calib_ids = [calib.calib_id for calib in offered.list_candidates(kind)]
             if calib_ids != [frame.calib_ids[kind]]:
                 candidates[kind] = calib_ids
@@ -189,7 +201,9 @@ class CalibReview:
             "calibs_contradicted": contradicted,
             REFUSED_METRIC: passed_over | refused,
         }
-        frame.metrics.update({name: format_reasons(reasons) for name, reasons in lists.items() if reasons})
+        for name, reasons in lists.items():
+            if reasons:
+                frame.metrics[name] = "; ".join(f"{calib_id}: {reason}" for calib_id, reason in reasons.items())
 
 
 def _is_newer(calib: CalibPlane, other: CalibPlane) -> bool:

@@ -168,6 +168,12 @@ class SampledCalibs:
         return np.asarray((counts - self.offset / self.gain) / self.response, dtype=np.float32)
 
 
+def fit_plane(levels: Sample, is_used: NDArray[np.bool_]) -> Sample:
+    """Return the best plane through the ``levels`` of those cells of an image that are used, at these cells."""
+    design = np.column_stack([np.ones(len(levels)), *np.nonzero(is_used)])
+    return np.asarray(design @ np.linalg.lstsq(design, levels, rcond=None)[0], dtype=np.float32)
+
+
 def measure_median(values: NDArray[Any]) -> float:
     """Return the median of the finite values; 0 without any."""
     finite = values[np.isfinite(values)]

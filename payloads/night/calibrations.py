@@ -24,6 +24,10 @@ class MasterCalib(Protocol):
     def state(self) -> str:
         """Whether it is certified, rejected or withdrawn."""
 
+    @property
+    def status(self) -> str:
+        """Its state, or else spare, unconfirmed or provisional."""
+
 
 def summarize_calib_exposures(summaries: Iterable[NightExposure]) -> list[CalibVerdict]:
     """Group calibration exposures by kind, filter and outcome. Each failed exposure gets its own line."""
@@ -61,9 +65,9 @@ def summarize_calib_exposures(summaries: Iterable[NightExposure]) -> list[CalibV
 
 def summarize_masters(calibs: Iterable[MasterCalib]) -> list[CalibVerdict]:
     """Group masters by kind, filter, state and outcome, with one line for all detectors of a group."""
-    grouped: dict[tuple[str, str | None, str, str | None], list[MasterCalib]] = {}
+    grouped: dict[tuple[str, str | None, str, str, str | None], list[MasterCalib]] = {}
     for calib in calibs:
-        key = (calib.kind, calib.physical_filter or None, str(calib.state), calib.outcome)
+        key = (calib.kind, calib.physical_filter or None, str(calib.state), calib.status, calib.outcome)
         grouped.setdefault(key, []).append(calib)
     return [
         CalibVerdict(
@@ -73,6 +77,7 @@ def summarize_masters(calibs: Iterable[MasterCalib]) -> list[CalibVerdict]:
             physical_filter=physical_filter,
             outcome=outcome,
             state=state,
+            status=status,
             n=len(members),
             failures=[
                 f"{calib_of_detector.detector}: {failure}"
@@ -80,5 +85,7 @@ def summarize_masters(calibs: Iterable[MasterCalib]) -> list[CalibVerdict]:
                 for failure in calib_of_detector.failures
             ][:MAX_FAILURES_SHOWN],
         )
-        for (kind, physical_filter, state, outcome), members in sorted(grouped.items(), key=lambda item: str(item[0]))
+        for (kind, physical_filter, state, status, outcome), members in sorted(
+            grouped.items(), key=lambda item: str(item[0])
+        )
     ]

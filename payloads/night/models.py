@@ -104,5 +104,6 @@ class CalibVerdict(ReportModel):
     physical_filter: str | None = None
     outcome: str | None = Field(default=None, description="pass, warn, fail; None: not verified.")
     state: str | None = Field(default=None, description="State of a master: certified, rejected or withdrawn.")
+    status: str | None = Field(default=None, description="Its state, or else spare, unconfirmed or provisional.")
     n: int = Field(default=1, description="Number of exposures or detectors in this line.")
     failures: list[str] = Field(default_factory=list)

@@ -32,11 +32,11 @@ from rapid.cli.output import print_json, print_note
 from rapid.cli.request import EXIT_NOT_DONE
 from rapid.cli.shared_options import CommandGroup
 from rapid.cli.stores import DataStores, LiveStores, Stores, whoami
-from rapid.definitions.calib_admission import Standing
+from rapid.definitions.calib_admission import COMPARED_KINDS, Standing
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.stores.calibs.chooser import CalibChooser
-from rapid.stores.calibs.explain import EXPLAINED_KINDS, MAX_PER_KIND, explain_calibs
+from rapid.stores.calibs.explain import MAX_PER_KIND, explain_calibs
 from rapid.stores.results.models import CalibRecord, CalibState
 
 calib_app = CommandGroup("Build, verify, certify and replace master calibs.")
@@ -46,19 +46,15 @@ AuthorOption = Annotated[str, typer.Option(help="Author of the change; your user
 
 def _expand_ids(stores: Stores, ids: list[str]) -> list[str]:
     """Expand the wildcards in calib ids. An id with a wildcard that matches no calib is an error."""
-    states = _read_calib_states(stores) if any("*" in id_glob for id_glob in ids) else {}
+    calibs = stores.results.calibs(stores.camera.name, state=None) if "*" in "".join(ids) else []
+    known_ids = [record.calib_id for record in calibs]
     expanded: dict[str, None] = {}
     for id_glob in ids:
-        matches = sorted(fnmatch.filter(states, id_glob)) if "*" in id_glob else [id_glob]
+        matches = sorted(fnmatch.filter(known_ids, id_glob)) if "*" in id_glob else [id_glob]
         if not matches:
             raise ConfigurationError("calib", f"{id_glob} matches no calib of {stores.camera.name}")
         expanded |= dict.fromkeys(matches)
     return list(expanded)
-
-
-def _read_calib_states(stores: Stores) -> dict[str, str]:
-    """Return the state of every calib of the camera."""
-    return {record.calib_id: record.status for record in stores.results.calibs(stores.camera.name, state=None)}
 
 
 def _resolve_unless_calib(name: str, stores: Stores) -> list[str]:
@@ -204,7 +200,9 @@ def _change_state(
         stores.results, stores.camera, calib_ids, action, author=by or whoami(), reason=reason, override=override
     )
     stores.notify("calib_certified", what=action, calibs=calib_ids)
-    _print_calibs([stores.results.calib(stores.camera.name, calib_id) for calib_id in calib_ids], as_json=as_json)
+    _print_calibs(
+        stores, [stores.results.calib(stores.camera.name, calib_id) for calib_id in calib_ids], as_json=as_json
+    )
     changed = [before.pop(calib_id) for calib_id in calib_ids if calib_id in before]
     for note in islice(_describe_surprises(changed, state, list(before.values())), MAX_LINES_SHOWN):
         print_note(one_line(note))
@@ -212,10 +210,10 @@ def _change_state(
 
 def _describe_surprises(changed: list[CalibRecord], state: CalibState, others: list[CalibRecord]) -> Iterator[str]:
     """Yield what somebody who has changed the state of calibs may not know. The records are those before the change."""
-    certified = defaultdict(list)
+    sound = defaultdict(list)
     for other in others:
-        if other.state is CalibState.CERTIFIED and other.inputs:
-            certified[other.kind, other.detector, tuple(other.inputs)].append(other.calib_id)
+        if other.is_sound and other.inputs:
+            sound[other.kind, other.detector, tuple(other.inputs)].append(other)
 
     for record in changed:
         if record.status == state.value:
@@ -223,8 +221,8 @@ def _describe_surprises(changed: list[CalibRecord], state: CalibState, others: l
         elif state is CalibState.CERTIFIED and record.admission and record.state_reason:
             yield f"{record.calib_id} was {record.status} until now: {record.state_reason}"
         elif state is CalibState.REJECTED:
-            for calib_id in certified.pop((record.kind, record.detector, tuple(record.inputs)), []):
-                yield f"{calib_id} is from the same exposures, and is still certified; reject it too if they are bad"
+            for other in sound.pop((record.kind, record.detector, tuple(record.inputs)), []):
+                yield f"{other.calib_id} is from the same exposures, and is still {other.status}; reject it too if they are bad"
 
 
 def list_(
@@ -242,20 +240,21 @@ def list_(
     ] = 200,
     as_json: AsJson = False,
 ) -> None:
-    """List calibs.
+    """List calibs, and mark those in use.
 
     Example: rapid calib list --kind bias --detector R22_S11 --at 2026-11-21T03:00:00
     """
     detector_id = None if detector is None else parse_detector(stores.camera, detector)
-    if state is not None and state not in {member.value for member in CalibState}:
-        raise ConfigurationError("state", f"{state!r} is not one of {', '.join(member.value for member in CalibState)}")
+    if state not in {None, *CalibState}:
+        raise ConfigurationError("state", f"{state!r} is not one of {', '.join(CalibState)}")
+    moment = _parse_time(at, "at")
     selected_state = CalibState(state) if state else CalibState.CERTIFIED if as_of else None
     records = stores.results.calibs(
         stores.camera.name,
         kind=kind,
         detector=detector_id,
         physical_filter=physical_filter,
-        at=_parse_time(at, "at"),
+        at=moment,
         as_of=_parse_time(as_of, "as_of"),
         state=selected_state,
         limit=limit,
@@ -265,7 +264,9 @@ def list_(
         for option, value, choices in (("kind", kind, CALIB_KINDS), ("filter", physical_filter, stores.camera.filters)):
             if value and choices and value not in choices:
                 raise ConfigurationError(option, f"{value!r} is not one of {', '.join(choices)}")
-    _print_calibs(records, as_json=as_json)
+    if selected_state is CalibState.REJECTED and not (as_json or as_of):
+        records = [record for record in records if not record.is_sound]  # An unconfirmed calib is stored as rejected.
+    _print_calibs(stores, records, at=moment, as_json=as_json)
     if not as_json and not any((kind, detector, physical_filter, state, at, as_of)):
         from rapid.head.calibs.missing_calibs import explain_missing_calibs
 
@@ -282,13 +283,26 @@ def _parse_time(text: str | None, option: str) -> datetime | None:
         raise ConfigurationError(option, f"{text!r} is not a time such as 2026-11-21T03:00:00") from error
 
 
-def _describe_disuse(record: CalibRecord) -> str:
-    return "" if record.state is CalibState.CERTIFIED else one_line(record.state_reason)
+def _describe_use(record: CalibRecord, in_use: set[str]) -> str:
+    if record.calib_id in in_use:
+        return "in use"
+    return "" if record.status == CalibState.CERTIFIED else one_line(record.state_reason)
 
 
-def _print_calibs(records: list[CalibRecord], *, as_json: bool) -> None:
+def _print_calibs(stores: Stores, records: list[CalibRecord], *, at: datetime | None = None, as_json: bool) -> None:
+    in_use: set[str] = set()
+    for detector in {record.detector for record in records}:
+        in_force, _ = stores.results.calibs_in_force(stores.camera.name, detector, at or stores.now)
+        in_use |= {record.calib_id for record in in_force.values()}
+
     if as_json:
-        print_json([record.model_dump(mode="json", exclude={"verification", "provenance"}) for record in records])
+        print_json(
+            [
+                record.model_dump(mode="json", exclude={"verification", "provenance"})
+                | {"status": record.status, "is_in_force": record.calib_id in in_use}
+                for record in records
+            ]
+        )
         return
     if not records:
         print("no calibs")
@@ -300,7 +314,7 @@ def _print_calibs(records: list[CalibRecord], *, as_json: bool) -> None:
             f"{record.valid_from:%Y-%m-%dT%H:%M:%S}",
             record.certified_by,
             record.calib_id,
-            ", ".join(record.failures[:4]) or _describe_disuse(record),
+            ", ".join(record.failures[:4]) or _describe_use(record, in_use),
         )
         for record in records
     ]
@@ -362,7 +376,7 @@ def show(
     for event in events:
         reason = f": {one_line(event.reason)}" if event.reason else ""
         print(
-            f"  {event.at:%Y-%m-%d %H:%M:%S} {event.state.value} by {one_line(event.author)}{' (override)' if event.is_override else ''}{reason}"
+            f"  {event.at:%Y-%m-%d %H:%M:%S} {record.rewind(event).status} by {one_line(event.author)}{' (override)' if event.is_override else ''}{reason}"
         )
     if record.verification is None:
         print("  never verified")
@@ -415,7 +429,7 @@ def show_exposure_calibs(
         return
     print(f"{exposure_id} {result.detector_name}" + (f": {problem}." if problem else ""))
     uses_by_kind = {kind: list(group) for kind, group in groupby(uses, key=lambda use: use.kind)}
-    for kind in dict.fromkeys((*EXPLAINED_KINDS, *uses_by_kind)):
+    for kind in dict.fromkeys((*COMPARED_KINDS, *uses_by_kind)):
         of_kind = uses_by_kind.get(kind, [])
         if not of_kind:
             print(f"  {kind:8} there is none")

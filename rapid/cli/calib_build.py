@@ -90,7 +90,10 @@ def build(
         print_note(record.error.message)
     result = record.answer.calib if record.answer else None
     if result is not None and not as_json:
-        print(_format_result(result))
+        statuses = {
+            name: stores.results.calib(stores.camera.name, one).status for name, one in result.calib_ids.items()
+        }
+        print(_format_result(result.model_copy(update={"states": statuses})))
     if record.state is not RequestState.DONE or result is None or not _is_certified(result):
         raise typer.Exit(EXIT_NOT_DONE)
 

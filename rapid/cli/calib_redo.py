@@ -42,7 +42,7 @@ def _format_affected(affected: AffectedCalibsAndResults) -> str:
     lines = [f"What depends on {bad_inputs}{' and more' if len(affected.calibs) > 5 else ''}:"]
     lines.append(f"{pluralize(len(affected.derived_calibs), 'affected calib')}")
     lines += [
-        f"  stage {calib.stage}  {calib.calib_id:60} {calib.state:10} with {', '.join(calib.because_of[:3])}"
+        f"  stage {calib.stage}  {calib.calib_id:60} {calib.status:11} with {', '.join(calib.because_of[:3])}"
         for calib in affected.derived_calibs[:MAX_LINES_SHOWN]
     ]
     lines.append(f"{pluralize(affected.n_results, 'affected result')} of {pluralize(affected.n_exposures, 'exposure')}")
@@ -105,7 +105,7 @@ def exclude(
     for record in changed_calibs:
         print(f"{record.calib_id}  {record.state.value}")
     for calib_id in sorted(set(ids) - {record.calib_id for record in changed_calibs})[:MAX_LINES_SHOWN]:
-        print_note(f"{calib_id} {'was not withdrawn' if undo else 'was not certified'}: nothing changed")
+        print_note(f"{calib_id} {'was not withdrawn' if undo else 'was not in use'}: nothing changed")
     # With --undo, the count also includes the calibs that had been withdrawn because they were built from these.
     print(f"{pluralize(len(changed_calibs), 'calib')} {'certified again' if undo else 'withdrawn'}")
 
@@ -116,7 +116,7 @@ def redo(
     exposure: BadExposureOption = None,
     replacement: Annotated[
         str,
-        typer.Option("--with", help="Calib to use instead (* is a wildcard); the next best certified one by default."),
+        typer.Option("--with", help="Calib to use instead (* is a wildcard); the next best one by default."),
     ] = "",
     wait: WaitOption = False,
     timeout: Timeout = 3600.0,

@@ -125,7 +125,9 @@ class NightReport(NightDigest):
         warnings = [f"Still firing: {alert.problem.text}" for alert in firing[:MAX_ALERTS_NAMED]]
         if len(firing) > MAX_ALERTS_NAMED:
             warnings.append(f"In all, {len(firing)} alerts are firing.")
-        rejected = (calib for calib in self.calibrations if calib.subject == "master" and calib.state == "rejected")
+        rejected = (
+            calib for calib in self.calibrations if calib.status == "rejected" and calib.outcome not in {"pass", "warn"}
+        )
         if names := list(
             dict.fromkeys(f"{exposure.kind} {exposure.physical_filter or ''}".strip() for exposure in rejected)
         ):

@@ -16,7 +16,7 @@ from rapid.definitions.calib_admission import COMPARED_KINDS, Admission, Standin
 from rapid.errors import NotFoundError, PayloadError, StoreError
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.store import CalibStore
-from rapid.stores.results.models import CalibRecord, CalibState
+from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -132,21 +132,20 @@ class MasterAdmission:
         return _make_admission(Standing.UNCONFIRMED, rival, comparison, reason)
 
     def _decide_on_defects(self) -> Admission | None:
-        """Keep the defects in use if the new ones are from darks or flats whose own masters are not used."""
+        """Keep the defects in use if the new ones are from darks or flats whose own masters are doubted or worse."""
         info, rival = self._frame.info, self._rivals.in_use
         if rival is None:
             return None
         recent = self._results.calibs(info.camera, detector=info.detector, state=None, near_night=info.day_obs)
         for kind in ("dark", "flat"):
             masters = [record for record in recent if record.kind == kind and self._inputs.intersection(record.inputs)]
-            if masters and not any(map(_is_used, masters)):
-                reason = f"{rival.calib_id} stays in use, because the new master {kind} is not used either."
+            standings = {master.standing for master in masters if master.is_sound}
+            if masters and standings <= {Standing.SPARE, Standing.UNCONFIRMED}:
+                reason = (
+                    f"{rival.calib_id} stays in use, because the new master {kind} has not replaced its predecessor."
+                )
                 return Admission(standing=Standing.SPARE, rival_id=rival.calib_id, reason=reason)
         return None
-
-
-def _is_used(master: CalibRecord) -> bool:
-    return master.state is CalibState.CERTIFIED and master.standing is not Standing.SPARE
 
 
 def _make_admission(standing: Standing, rival: CalibRecord, comparison: Comparison, reason: str = "") -> Admission:

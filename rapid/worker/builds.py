@@ -4,15 +4,15 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from payloads.plugin import EXCLUDED, Frame
+from payloads.plugin import EXCLUDED, CalibsWithReplacement, Frame
 from rapid.board.dispatch.models import PROMPT, Job
 from rapid.definitions.calib_kinds import GAINS
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
-from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.errors import PayloadError
-from rapid.stores.results.models import CalibState, DetectorResult
+from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.build_inputs import BuildInputFinder, BuildInputs
 from rapid.worker.messages import ChildReply
@@ -95,9 +95,8 @@ class BuildJobs:
         combined = {
             exposure_id: load for exposure_id, load in loaders.items() if exposure_id not in run.frame.skipped_inputs
         }
-        record = self.registrar.register(run, pipeline, combined, get_excluded_amps=get_excluded_amps)
-        is_certified = record.state is CalibState.CERTIFIED
-        return ChildReply(result=run.result, certified=record.calib_id if is_certified else None)
+        self.registrar.register(run, pipeline, combined, get_excluded_amps=get_excluded_amps)
+        return ChildReply(result=run.result)
 
     def _make_loaders(self, inputs: BuildInputs, newest_raw: RawInput, camera: Camera) -> RawLoaders:
         locator = self.raws.make_locator(camera)
@@ -142,6 +141,9 @@ def run_build(
     """
     frame = prepared.frame
     calibs = frame.calibs
+    if prepared.info.image_type is ImageType.FLAT:
+        # This hides the alternatives. Nothing grades the inputs, so they need not choose a master.
+        calibs = CalibsWithReplacement(calibs, "", None)
     checksums: dict[str, str] = {}
 
     def load_frame(exposure_id: int) -> Frame:

@@ -35,7 +35,8 @@ def admit_from(master: CalibRecord, frame: Frame, store: CalibStore, results: Re
             log.warning("a calib cannot be compared again", calib_id=record.calib_id, error=error.message)
             continue
 
-        if admission is not None and _get_outcome(admission) != _get_outcome(record.admission):
+        earlier = record.admission and (record.admission.standing, record.admission.rival_id)
+        if admission is not None and (admission.standing, admission.rival_id) != earlier:
             _store(record, admission, results)
         elif record.standing is Standing.ADMITTED and _is_successor(record, master):
             return
@@ -61,10 +62,6 @@ def _is_automatic(record: CalibRecord) -> bool:
 
 def _is_successor(record: CalibRecord, master: CalibRecord) -> bool:
     return record.physical_filter == master.physical_filter and set(record.inputs).isdisjoint(master.inputs)
-
-
-def _get_outcome(admission: Admission | None) -> tuple[Standing, str | None] | None:
-    return (admission.standing, admission.rival_id) if admission else None
 
 
 def _admit(record: CalibRecord, frame: Frame, store: CalibStore, results: ResultsStore) -> Admission | None:

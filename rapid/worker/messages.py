@@ -75,9 +75,6 @@ class ChildReply(NoExtraFieldsModel):
         default=None,
         description="For an afterburner (a later, additional pipeline): the pipeline whose result it extends.",
     )
-    certified: str | None = Field(
-        default=None, description="Id of the master calibration that the job built and certified; None if rejected."
-    )
     error: dict[str, Any] | None = Field(
         default=None, description="The error's code, message, retry policy and traceback."
     )

@@ -102,17 +102,13 @@ class PreloadedVisits:
     def _find_calibs(self, preload: Preload) -> list[CalibRecord]:
         """Return the calibrations that the detector would get, for each kind and each announced filter."""
         at = preload.begin or datetime.now(UTC).replace(tzinfo=None)
-        calib_by_kind_and_filter: dict[tuple[str, str], CalibRecord] = {}
-        for record in self._results.calibs(preload.camera, detector=preload.detector, at=at):
-            filter_name = record.physical_filter or ""
-            if (
-                calib_kind(record.kind).is_per_filter
-                and preload.filters
-                and not {filter_name, filter_to_band(filter_name)} & set(preload.filters)
-            ):
-                continue
-            calib_by_kind_and_filter.setdefault((record.kind, filter_name), record)
-        return [calib_by_kind_and_filter[key] for key in sorted(calib_by_kind_and_filter)]
+        in_force, _ = self._results.calibs_in_force(preload.camera, preload.detector, at)
+        records = []
+        for (kind, filter_name), record in sorted(in_force.items()):
+            is_announced = not preload.filters or {filter_name, filter_to_band(filter_name)} & set(preload.filters)
+            if is_announced or not calib_kind(kind).is_per_filter:
+                records.append(record)
+        return records
 
 
 def _make_detector_arguments(preload: Preload | None, method: Callable[..., object]) -> dict[str, Any]:

@@ -15,11 +15,13 @@ import yaml
 from rapid.base.text.plurals import pluralize
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import PROMPT, RequestRecord
+from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
 from rapid.definitions.pipeline.store import default_pipeline_registry, packaged_pipeline_registry
 from rapid.errors import NotFoundError
+from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -296,19 +298,17 @@ def _find_calibs(
     results: ResultsStore,
     arrivals: CollectedNight,
 ) -> dict[str, list[str]]:
-    """Return ids of calibs by kind: those of the results, otherwise those that were valid."""
+    """Return ids of calibs by kind: those of the results, otherwise those that the exposure would get."""
     calibs: dict[str, set[str]] = {}
     for result in job_results:
         for kind, calib_id in result.provenance.calibs.items():
             calibs.setdefault(kind, set()).add(calib_id)
     if not calibs:
-        begins = [raw.info.begin for raw in arrivals.raws if raw.exposure == subject.exposure and raw.info is not None]
-        at = next((begin for begin in begins if begin is not None), None)
-        for record in (
-            results.calibs(camera.name, detector=subject.detector, at=at, limit=QUERY_LIMIT) if at is not None else []
-        ):
-            # The store lists the preferred calib of each kind first.
-            calibs.setdefault(record.kind, {record.calib_id})
+        infos = (raw.info for raw in arrivals.raws if raw.exposure == subject.exposure and raw.info is not None)
+        info = next((info for info in infos if subject.detector in {None, info.detector}), None)
+        for kind in CALIB_KINDS:
+            if record := info and CalibChooser(results).choose(camera.name, info.detector, info, kind):
+                calibs[kind] = {record.calib_id}
     return {kind: sorted(ids) for kind, ids in sorted(calibs.items())}
 
 

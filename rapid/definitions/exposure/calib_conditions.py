@@ -16,11 +16,11 @@ from rapid.documents import Model
 TIME_TOLERANCE = 0.1
 """Relative difference up to which two exposure times count as equal."""
 
-MAX_TEMPERATURE_DIFFERENCE_C = 4.0
-"""Maximum difference between the sensor temperatures of a dark and an exposure.
+DARK_DOUBLING_C = 6.0
+"""Rise of the temperature in which dark current about doubles. A dark that is so warm adds as much as it removes."""
 
-Dark current doubles in about 6 °C. A dark that is so much warmer adds as much structure as it removes.
-"""
+MAX_TEMPERATURE_DIFFERENCE_C = 4.0
+"""Maximum difference between the sensor temperatures of a dark and an exposure."""
 
 ROTATOR_TOLERANCE_DEG = 5.0
 """Difference up to which two rotator angles count as equal."""
@@ -96,6 +96,12 @@ class CalibConditions(Model):
         """Return how many signs of another telescope the headers have. The name is only a sign: it is often the mount's."""
         is_renamed = self.telescope and other.telescope and self.telescope.casefold() != other.telescope.casefold()
         return bool(is_renamed) + bool(self.optics and other.optics and self.optics.differs_from(other.optics))
+
+    def measure_warming_c(self, other: "CalibConditions | None") -> float:
+        """Return by how much the sensor was warmer than under other conditions; 0 if that is unknown."""
+        if other is None or self.temperature_c is None or other.temperature_c is None:
+            return 0.0
+        return self.temperature_c - other.temperature_c
 
     def is_upside_down_for(self, row_order: str | None) -> bool:
         """Return whether the calib's rows are in the opposite order to those of an exposure."""

@@ -36,8 +36,3 @@ class CalibTrials(Model):
         """
         entries = (entry.partition(": ") for entry in str(metrics.get(REFUSED_METRIC) or "").split("; "))
         return cls(refused={calib_id: reason for calib_id, _, reason in entries if calib_id})
-
-
-def format_reasons(reasons: Mapping[str, str]) -> str:
-    """Return the text of a metric that lists calibs, from the reason for each id."""
-    return "; ".join(f"{calib_id}: {reason}" for calib_id, reason in reasons.items())

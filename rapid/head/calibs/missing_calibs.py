@@ -61,12 +61,12 @@ def explain_missing_calibs(results: ResultsStore, camera: Camera, *, now: dateti
             for choice in chooser.explain(camera.name, detector.id, _as_sky_exposure(metadata), kind)
             if choice.reason is None or choice.reason.code not in {"filter", "readout_mode"}
         ]
-        certified = [choice for choice in choices if choice.record.state is CalibState.CERTIFIED]
-        if any(choice.reason is None for choice in choices) or (certified and metadata.image_type != "science"):
+        sound = [choice for choice in choices if choice.record.is_sound]
+        if any(choice.reason is None for choice in choices) or (sound and metadata.image_type != "science"):
             continue
         name = f"{kind} in {key}" if key else kind
-        if certified and certified[0].reason:
-            lines.append(f"no {name}: {certified[0].record.calib_id} does not fit, because {certified[0].reason.text}")
+        if sound and sound[0].reason:
+            lines.append(f"no {name}: {sound[0].record.calib_id} does not fit, because {sound[0].reason.text}")
             continue
         matching_sequences = [sequence for sequence in sequences if (sequence.kind, sequence.calib_key) == (kind, key)]
         matching_summaries = [summary for summary in summaries if calib_key(kind, summary.metadata) == key]
@@ -89,7 +89,7 @@ def _explain_kind(
     sequences: list[CalibSequence],
     records: list[CalibRecord],
 ) -> str:
-    if rejected := next((entry for entry in records if entry.state is CalibState.REJECTED), None):
+    if rejected := next((entry for entry in records if entry.status == CalibState.REJECTED), None):
         failed_tests = dict.fromkeys(failure.split()[-1] for failure in rejected.failures)
         advice = "; ".join(
             dict.fromkeys(ADVICE_BY_FAILED_TEST[test] for test in failed_tests if test in ADVICE_BY_FAILED_TEST)

@@ -57,8 +57,8 @@ class BuildPlanner:
         night = exposure_id_to_day_obs(sequence.exposure_ids[-1])
         built = {
             record.detector
-            for record in self.results.calibs(self.camera.name, kind=sequence.kind, near_night=night)
-            if record.is_requested and not set(record.inputs).isdisjoint(sequence.exposure_ids)
+            for record in self.results.calibs(self.camera.name, kind=sequence.kind, state=None, near_night=night)
+            if record.is_sound and record.is_requested and not set(record.inputs).isdisjoint(sequence.exposure_ids)
         }
         return bool(built) and built.issuperset(find_sequence_inputs(self.results, self.camera, sequence).raws)
 

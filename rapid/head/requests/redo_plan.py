@@ -16,9 +16,9 @@ from rapid.head.requests.build_calib import VERIFY_SUFFIX
 from rapid.stores.calibs.affected.models import AffectedBatch, AffectedCalibsAndResults, AffectedError
 from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.calibs.chooser import CalibChooser
-from rapid.stores.calibs.replace import replace_calib
+from rapid.stores.calibs.replace import replace_calib, withdraw
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
-from rapid.stores.results.models import CalibRecord, CalibState
+from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.store import ResultsStore
 
 
@@ -87,7 +87,7 @@ def prepare_redo(results: ResultsStore, camera: Camera, selection: AffectedExpos
     AffectedError
         Raised, naming the field, for a calib or replacement that does not exist.
     NotBadError
-        Raised if the calib is still certified and no replacement is named, or if the exposure is not excluded.
+        Raised if exposures may still get the calib and no replacement is named, or if the exposure is not excluded.
     ConfigurationError
         Raised for a replacement that does not match the bad calib.
     StoreError
@@ -108,17 +108,10 @@ def prepare_redo(results: ResultsStore, camera: Camera, selection: AffectedExpos
         is_whole_exposure = any(exclusion.detector is None for exclusion in excluded)
         affected = store.affected(camera.name, exposure=exposure, detectors=None if is_whole_exposure else detectors)
     for built_calib in affected.derived_calibs:
-        if built_calib.state == CalibState.CERTIFIED.value:
-            bad_input = built_calib.because_of[0]
-            reason = f"built with {bad_input}, which is bad"
-            results.set_calib_state(
-                camera.name,
-                built_calib.calib_id,
-                CalibState.WITHDRAWN,
-                author=author,
-                reason=reason,
-                bad_input=bad_input,
-            )
+        bad_input = built_calib.because_of[0]
+        reason = f"built with {bad_input}, which is bad"
+        with contextlib.suppress(NotFoundError):
+            withdraw(results, camera.name, [built_calib.calib_id], author=author, reason=reason, bad_input=bad_input)
     plan = RedoPlan(affected, [])
     for batch in affected.batches:
         key = BatchKey(run=batch.run, exposure_id=batch.exposure, pipeline=batch.pipeline)
@@ -144,10 +137,9 @@ def _replace_calibs(
         with contextlib.suppress(NotFoundError):
             bad_calibs[calib_id] = results.calib(camera.name, calib_id)
     if replacement is None:
-        certified = [calib_id for calib_id, record in bad_calibs.items() if record.state is CalibState.CERTIFIED]
-        if certified:
+        if sound := next((record for record in bad_calibs.values() if record.is_sound), None):
             raise NotBadError(
-                f"{certified[0]} is still certified: withdraw it first, or name a replacement",
+                f"{sound.calib_id} is still {sound.status}: withdraw it first, or name a replacement",
                 field="select.affected.calib",
             )
         return
@@ -176,8 +168,7 @@ def _replace_calibs(
     for record, replacement_record in replacement_pairs:  # replace only after all of them have a match
         replace_calib(results, record, replacement_record, author=author, reason=f"in place of {record.calib_id}")
         reason = f"replaced by {replacement_record.calib_id}"
-        if record.state is CalibState.CERTIFIED:
-            results.set_calib_state(camera.name, record.calib_id, CalibState.WITHDRAWN, author=author, reason=reason)
+        withdraw(results, camera.name, [record.calib_id], author=author, reason=reason)
 
 
 def find_unreplaceable(
@@ -208,13 +199,7 @@ def find_replacement_calibs(
             record = results.calib(camera.name, built_calib.calib_id)
         except NotFoundError:
             continue
-        current = results.calibs(
-            camera.name,
-            kind=record.kind,
-            detector=record.detector,
-            physical_filter=record.physical_filter or "",
-            at=record.valid_from,
-            limit=1,
-        )
-        replacements[built_calib.calib_id] = current[0].calib_id if current else "nothing"
+        in_force, _ = results.calibs_in_force(camera.name, record.detector, record.moment)
+        current = in_force.get((record.kind, record.physical_filter or ""))
+        replacements[built_calib.calib_id] = current.calib_id if current else "nothing"
     return replacements

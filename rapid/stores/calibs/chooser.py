@@ -1,31 +1,24 @@
 """Look up the calibs for an exposure. Workers, the head, the commands and `rapid judge` all do it here."""
 
 from collections.abc import Mapping, Sequence
-from dataclasses import replace
 from datetime import UTC, datetime, timedelta
 
-from rapid.definitions.camera.models import Camera
-from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.errors import NotFoundError
-from rapid.stores.calibs.decide import CalibChoice, Rivals, choose_calib, find_best, find_rivals, list_candidates
+from rapid.stores.calibs.decide import CalibChoice, Rivals, choose_calib, find_rivals, list_candidates
 from rapid.stores.calibs.fit import CalibNeed
 from rapid.stores.results.models import CalibRecord, DetectorResult
-from rapid.stores.results.registry import CalibCandidates
+from rapid.stores.results.registry import CalibCandidates, find_camera
 from rapid.stores.results.sql import to_naive_utc
 from rapid.stores.results.store import ResultsStore
 
 Exposure = ExposureInfo | StoredMetadata
 
-MAX_CANDIDATES, MIN_CANDIDATES_PER_DETECTOR = 400, 3
-"""Number of calibs of one kind and key from which all detectors choose. A season of a large focal plane has too many."""
-
 REGISTRATION_DELAY = timedelta(seconds=10)
 """Margin after a calib's creation. A job that started within it may have missed the calib."""
 
 N_RIVAL_CANDIDATES = 20
-"""The same for the rivals of one new master, among which the camera's own masters follow all imported ones."""
+"""Number of calibs of one key among which a new master finds its rivals. The camera's own follow all imported ones."""
 
 
 class CalibChooser:
@@ -36,7 +29,6 @@ class CalibChooser:
         self._registry_generation = -1
         self._candidates: dict[tuple[str, int], CalibCandidates] = {}
         self._records: dict[tuple[str, int, str], list[CalibRecord]] = {}
-        self._cameras: dict[str, Camera] = {}
 
     def refresh(self) -> None:
         """Forget what was read, if the registry has changed."""
@@ -49,22 +41,15 @@ class CalibChooser:
     def choose(
         self, camera: str, detector: int, exposure: Exposure, kind: str, *, refused: Mapping[str, str] | None = None
     ) -> CalibRecord | None:
-        """Return the calib of a kind for one detector of an exposure, or None.
-
-        Parameters
-        ----------
-        refused
-            The calibs that made this exposure worse when they were tried, with the reason, by id.
-        """
-        records = self._list_records(camera, detector, exposure, kind)
-        return find_best(records, self._make_need(camera, detector, exposure, kind, refused)) if records else None
+        """Return the calib of a kind for one detector of an exposure, or None. `CalibNeed` describes ``refused``."""
+        return next(iter(self.list_candidates(camera, detector, exposure, kind, refused=refused)), None)
 
     def find_by_id(
         self, camera: str, detector: int, exposure: Exposure, kind: str, calib_id: str
     ) -> CalibRecord | None:
         """Return a certain calib, if it is among the recent ones that fit an exposure."""
         records = [one for one in self._list_records(camera, detector, exposure, kind) if one.calib_id == calib_id]
-        return find_best(records, self._make_need(camera, detector, exposure, kind, None))
+        return next(iter(list_candidates(records, self._make_need(camera, detector, exposure, kind, None))), None)
 
     def list_candidates(
         self, camera: str, detector: int, exposure: Exposure, kind: str, *, refused: Mapping[str, str] | None = None
@@ -78,8 +63,7 @@ class CalibChooser:
         trials = result.calib_trials
         candidates = self.list_candidates(result.camera, result.detector, exposure, kind, refused=trials.refused)
         if candidates and candidates[0].calib_id in trials.outvoted:
-            applied_id = result.provenance.calibs.get(kind)
-            return next((record for record in candidates if record.calib_id == applied_id), candidates[0])
+            candidates.sort(key=lambda record: record.calib_id != result.provenance.calibs.get(kind))
         return next(iter(candidates), None)
 
     def find_newer_candidates(self, result: DetectorResult, exposure: Exposure, kind: str) -> list[CalibRecord]:
@@ -127,12 +111,7 @@ class CalibChooser:
         self, camera: str, detector: int, exposure: Exposure, kind: str, refused: Mapping[str, str] | None
     ) -> CalibNeed:
         has_bias = kind == "dark" and self.choose(camera, detector, exposure, "bias", refused=refused) is not None
-        need = CalibNeed(kind, exposure, _start_of(exposure), has_bias, refused or {})
-        if (definition := self._find_camera(camera)) is None:
-            return need
-        return replace(
-            need, accepts_later=definition.apply_late_calibs, prefers_imported=not definition.replace_imported_calibs
-        )
+        return CalibNeed(kind, exposure, _start_of(exposure), has_bias, refused or {}, find_camera(camera))
 
     def _list_records(self, camera: str, detector: int, exposure: Exposure, kind: str) -> list[CalibRecord]:
         if exposure.n_stacked is not None:
@@ -140,22 +119,11 @@ class CalibChooser:
         at = _start_of(exposure)
         candidates = self._candidates.get((camera, detector))
         if candidates is None or not candidates.covers(at):
-            definition = self._find_camera(camera)
-            n_detectors = len(definition.detectors) if definition else 1
-            depth = max(MAX_CANDIDATES // n_detectors, MIN_CANDIDATES_PER_DETECTOR)
-            candidates = self._results.calib_candidates(camera, detector, at, depth=depth)
+            candidates = self._results.calib_candidates(camera, detector, at)
             for record in candidates.records:
                 record.verification = None  # It takes most of a record's memory.
             self._candidates[camera, detector] = candidates
         return [record for record in candidates.records if record.kind == kind]
-
-    def _find_camera(self, name: str) -> Camera | None:
-        if name not in self._cameras:
-            try:
-                self._cameras[name] = load_camera(name)
-            except NotFoundError:
-                return None
-        return self._cameras[name]
 
 
 def _start_of(exposure: Exposure) -> datetime:

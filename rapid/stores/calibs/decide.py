@@ -4,37 +4,41 @@ A calib *fits* if it is sound and its conditions allow it to be applied. The bes
 without `CalibConditions` fits only exposures with its key during its validity, and the newest of them is the best. If the best
 one is a spare, its series has only shown that its rival is still right, and that is chosen.
 
-Where masters disagree, `list_candidates` offers them to the exposure's own sky (`payloads.isr.calib_review`).
+Where masters disagree, or headers cannot tell, `list_candidates` offers them to the exposure's own sky (`payloads.isr.calib_review`).
 """
 
+from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from datetime import datetime
+from heapq import nsmallest
+from operator import attrgetter
 from typing import NamedTuple
 
 from rapid.definitions.calib_admission import Standing
-from rapid.definitions.exposure.calib_conditions import (
-    CalibConditions,
-)
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.calib_conditions import CalibConditions
+from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.stores.calibs.fit import CalibNeed, Rank, Reason, find_misfit, rank_fit
-from rapid.stores.results.models import CalibRecord, CalibState
+from rapid.stores.results.models import CalibRecord
 
 N_RECENT_CANDIDATES = 4
-"""Number of preceding masters that the sky compares while one is in doubt, besides the last one that is not."""
+"""Number of masters that the sky compares with one that is in doubt, or with a dark of another temperature."""
+
+MIN_CURRENT_GAIN = 0.025
+"""Fraction of the dark current by which another dark must come closer to be tried. A cooled sensor wanders by less."""
 
 MAX_REFUSALS = 2
 """Number of calibs of a kind that are tried on one exposure. If all of them harm it, it gets none of that kind."""
 
 
-@dataclass(frozen=True)
-class CalibChoice:
+class CalibChoice(NamedTuple):
     """The decision on one calib. Without a reason, it is the chosen one."""
 
     record: CalibRecord
     reason: Reason | None = None
 
 
-@dataclass(frozen=True)
-class Rivals:
+class Rivals(NamedTuple):
     """The calibs with which a new master is compared.
 
     Attributes
@@ -59,7 +63,7 @@ class _Fit(NamedTuple):
 
     @property
     def is_doubted(self) -> bool:
-        return self.used.standing.awaits_sky
+        return self.used.standing in {Standing.UNCONFIRMED, Standing.PROVISIONAL}
 
     @property
     def is_changed(self) -> bool:
@@ -76,25 +80,27 @@ _ADVANTAGES = {
     "rotator_tier": Reason("rotator", "is closer in rotator angle"),
     "negative_version": Reason("version", "is a newer version"),
     "time_mismatch": Reason("exposure_time", "has a more suitable exposure time"),
+    "current_mismatch": Reason("temperature", "is closer in temperature"),
     "": Reason("age", "fits equally well"),
 }
 """What the chosen calib does better, by the first field of `Rank` that differs. The other fields concern the age."""
 
+_MISFIT_ORDER = {"refused": -2, "temperature": -1, "readout_mode": 1, "filter": 2}
+"""Sort keys that put first the calibs which came closest to being applied, by the code of the reason."""
 
-def choose_calib(records: Iterable[CalibRecord], need: CalibNeed) -> list[CalibChoice]:
+
+def choose_calib(records: Sequence[CalibRecord], need: CalibNeed) -> list[CalibChoice]:
     """Return the decisions on a detector's calibs of one kind: the chosen one if any, those that fit, and the others.
 
-    Parameters
-    ----------
-    records
-        In the order of `CalibRegistry.calibs`, which is the newest first.
+    The records must be in the order of `CalibRegistry.calibs`, which is the newest first.
     """
-    ranked, misfits = _sort_by_fit(records, need)
+    ranked, reasons = _sort_by_fit(records, need)
     default = _choose_default(ranked, need)
     choices = [CalibChoice(default.used)] if default else []
     losers = [fit for fit in ranked if default is None or fit.record is not default.used]
     choices += [CalibChoice(fit.record, _explain_loss(fit, default, need)) for fit in losers]
-    return choices + sorted(misfits, key=_rank_misfit)
+    misfits = [CalibChoice(record, reasons[record.calib_id]) for record in records if record.calib_id in reasons]
+    return choices + sorted(misfits, key=lambda choice: _MISFIT_ORDER.get(reasons[choice.record.calib_id].code, 0))
 
 
 def _explain_loss(fit: _Fit, default: _Fit | None, need: CalibNeed) -> Reason:
@@ -112,22 +118,17 @@ def _explain_loss(fit: _Fit, default: _Fit | None, need: CalibNeed) -> Reason:
     return Reason(code, f"{default.used.calib_id} {advantage}")
 
 
-def find_best(records: Iterable[CalibRecord], need: CalibNeed) -> CalibRecord | None:
-    """Return the calib that `choose_calib` chooses."""
-    default = _choose_default(_sort_by_fit(records, need)[0], need)
-    return default.used if default else None
-
-
 def list_candidates(records: Sequence[CalibRecord], need: CalibNeed) -> list[CalibRecord]:
     """Return the calib that an exposure gets unless its sky prefers another, followed by those others.
 
-    There are others only if the camera may have changed, or a series may be spoiled.
+    There are others only if the camera may have changed, a series may be spoiled, or the default has a drawback.
     """
     ranked, _ = _sort_by_fit(records, need)
     default = _choose_default(ranked, need)
     if default is None:
         return []
-    if not need.shows_sky or ranked[0].record.is_trusted:
+    can_compare = need.shows_sky or need.kind == need.exposure.image_type == "flat"
+    if not can_compare or ranked[0].record.is_trusted:
         return [default.used]
 
     earlier = [fit for fit in ranked if not fit.rank.is_later]
@@ -137,8 +138,15 @@ def list_candidates(records: Sequence[CalibRecord], need: CalibNeed) -> list[Cal
     if default.is_doubted or ranked[0].is_doubted:
         others += earlier[:N_RECENT_CANDIDATES]
         others += [fit for fit in earlier if not fit.is_doubted][:1]
+
+    # Only the pixels can weigh a closer night or temperature against what the default does better.
+    rated = [fit for fit in ranked if not (fit.rank.removes_only_offset or fit.rank.is_unrated)]
     if default.rank.is_old:
-        others += [fit for fit in ranked if not (fit.rank.is_old or fit.rank.removes_only_offset)][:1]
+        others += [fit for fit in rated if not fit.rank.is_old][:1]
+    if need.kind == "flat":
+        others += nsmallest(1, rated, key=attrgetter("rank.age_days"))
+    closer = [fit for fit in rated if fit.rank.current_mismatch < default.rank.current_mismatch - MIN_CURRENT_GAIN]
+    others += nsmallest(N_RECENT_CANDIDATES, closer, key=lambda fit: round(fit.rank.current_mismatch, 1))
     return list({fit.used.calib_id: fit.used for fit in (default, *others)}.values())
 
 
@@ -154,6 +162,23 @@ def _choose_default(ranked: Sequence[_Fit], need: CalibNeed) -> _Fit | None:
         # A change that a later night has found may have come after this one.
         return next((fit for fit in ranked if not fit.rank.is_later and fit.rank.tier <= best.rank.tier), best)
     return best
+
+
+def find_in_use(records: Iterable[CalibRecord], at: datetime, camera: Camera | None) -> list[CalibRecord]:
+    """Return the default of each detector, kind and key for an exposure of the sky at a time [TAI]."""
+    by_key: defaultdict[tuple[int, str, str], list[CalibRecord]] = defaultdict(list)
+    for record in records:
+        if record.is_sound:
+            by_key[record.detector, record.kind, record.physical_filter or ""].append(record)
+
+    in_use = []
+    for (_, kind, key), series in by_key.items():
+        conditions = next((record.conditions for record in series if record.conditions), CalibConditions())
+        set_up = conditions.model_dump(include={"physical_filter", "readout_mode", "dark_time_s"})
+        exposure = StoredMetadata(set_up | {"image_type": "science"})
+        need = CalibNeed(kind, exposure, at, has_bias=True, refused={}, camera=camera, key=key)
+        in_use += list_candidates(series, need)[:1]
+    return in_use
 
 
 def find_rivals(records: Sequence[CalibRecord], need: CalibNeed) -> Rivals:
@@ -192,7 +217,7 @@ def _find_rebuilt(records: Iterable[CalibRecord]) -> dict[str, Reason]:
     newer_by_input: dict[tuple[bool, int], str] = {}
     rebuilt = {}
     for record in sorted(records, key=lambda record: record.created_at, reverse=True):
-        if record.is_trusted or record.admission is None or not record.is_sound:
+        if record.is_trusted or record.admission is None:
             continue
         keys = [(record.is_requested, exposure_id) for exposure_id in record.inputs]
         if newer := next(filter(None, map(newer_by_input.get, keys)), None):
@@ -202,29 +227,25 @@ def _find_rebuilt(records: Iterable[CalibRecord]) -> dict[str, Reason]:
     return rebuilt
 
 
-def _sort_by_fit(records: Iterable[CalibRecord], need: CalibNeed) -> tuple[list[_Fit], list[CalibChoice]]:
-    """Return the calibs that fit, the best first, and the others with their reasons."""
+def _sort_by_fit(records: Sequence[CalibRecord], need: CalibNeed) -> tuple[list[_Fit], dict[str, Reason]]:
+    """Return the calibs that fit, the best first, and the reasons against the others, by id."""
     wanted = CalibConditions.of(need.exposure)
-    choices = [CalibChoice(record, find_misfit(record, need, wanted)) for record in records]
-    misfits = [choice for choice in choices if choice.reason is not None]
-    fitting = [choice.record for choice in choices if choice.reason is None]
+    reasons = {record.calib_id: reason for record in records if (reason := find_misfit(record, need, wanted))}
+    fitting = [record for record in records if record.calib_id not in reasons]
 
-    newest = next(
-        (record for record in fitting if record.valid_from <= need.at and record.state is CalibState.CERTIFIED), None
-    )
+    confirmed = (record for record in fitting if record.standing is not Standing.UNCONFIRMED)
+    newest = next((record for record in confirmed if record.valid_from <= need.at), None)
+    prefers_imported = need.camera is None or not need.camera.replace_imported_calibs
     ranks = {}
     for record in fitting:
-        yields_to_import = need.prefers_imported and not record.is_from_observatory
         rank = rank_fit(record, need, wanted, is_newest=record is newest)
-        ranks[record.calib_id] = rank._replace(yields_to_import=yields_to_import)
+        ranks[record.calib_id] = rank._replace(yields_to_import=prefers_imported and not record.is_from_observatory)
     fitting.sort(key=lambda record: ranks[record.calib_id])
 
-    reasons = _find_rebuilt(fitting) | _find_refused(fitting, need)
-    misfits += [CalibChoice(record, reasons[record.calib_id]) for record in fitting if record.calib_id in reasons]
+    reasons |= _find_rebuilt(fitting) | _find_refused(fitting, need)
     usable = {record.calib_id: record for record in fitting if record.calib_id not in reasons}
-    return [
-        _Fit(ranks[calib_id], record, _follow_spares(record, usable)) for calib_id, record in usable.items()
-    ], misfits
+    ranked = [_Fit(ranks[calib_id], record, _follow_spares(record, usable)) for calib_id, record in usable.items()]
+    return ranked, reasons
 
 
 def _find_refused(best_first: Iterable[CalibRecord], need: CalibNeed) -> dict[str, Reason]:
@@ -236,12 +257,3 @@ def _find_refused(best_first: Iterable[CalibRecord], need: CalibNeed) -> dict[st
         elif len(reasons) >= MAX_REFUSALS:
             reasons[record.calib_id] = Reason("untried", "calibs that fit better have made the exposure worse")
     return reasons
-
-
-def _rank_misfit(choice: CalibChoice) -> int:
-    """Return a sort key that puts first the calibs which came closest to being applied."""
-    return (
-        {"refused": -2, "temperature": -1, "readout_mode": 1, "filter": 2}.get(choice.reason.code, 0)
-        if choice.reason
-        else 0
-    )

@@ -2,13 +2,12 @@
 
 from dataclasses import dataclass
 
+from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.decide import CalibChoice
 from rapid.stores.calibs.fit import Reason
 from rapid.stores.results.models import DetectorResult
-
-EXPLAINED_KINDS = ("bias", "dark", "flat")
 
 MAX_PER_KIND = 6
 """Number of calibs of one kind that are explained by default. A season has hundreds."""
@@ -31,7 +30,7 @@ def explain_calibs(
     metadata: StoredMetadata,
     *,
     max_per_kind: int | None = MAX_PER_KIND,
-    kinds: tuple[str, ...] = EXPLAINED_KINDS,
+    kinds: tuple[str, ...] = COMPARED_KINDS,
 ) -> list[CalibUse]:
     """Return the calibs of a result, and the other biases, darks and flats of its detector: by kind, the best first.
 
@@ -54,8 +53,7 @@ def explain_calibs(
 
 def _find_reason(choice: CalibChoice, result: DetectorResult) -> Reason:
     """Return why a result lacks a calib, which may be the one that the rule chooses now."""
-    outvoted = result.calib_trials.outvoted.get(choice.record.calib_id)
-    if outvoted and (choice.reason is None or choice.reason.code == "state"):
+    if outvoted := result.calib_trials.outvoted.get(choice.record.calib_id):
         return Reason(choice.reason.code if choice.reason else "refused", outvoted)
     if choice.reason is not None:
         return choice.reason

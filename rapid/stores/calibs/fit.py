@@ -9,7 +9,9 @@ from typing import NamedTuple, cast
 
 from rapid.definitions.calib_admission import COMPARED_KINDS, Standing
 from rapid.definitions.calib_kinds import calib_kind
+from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.calib_conditions import (
+    DARK_DOUBLING_C,
     MAX_TEMPERATURE_DIFFERENCE_C,
     ROTATOR_TOLERANCE_DEG,
     TIME_TOLERANCE,
@@ -32,7 +34,10 @@ MAX_FRESH_AGE_DAYS = 30
 """Age up to which a calib is preferred to older ones that fit as well. Dust and hot pixels change within months."""
 
 TEMPERATURE_TIER_C = 2.0
-"""Darks whose temperatures differ from that of an exposure by less than this are equally good."""
+"""Darks whose temperatures differ from that of an exposure by less than this rank equally."""
+
+MIN_REFERENCE_AGE = timedelta(hours=6)
+"""Age from which an unconfirmed flat grades single flats. A series that is repeated at once must not pass by its own fault."""
 
 
 class Reason(NamedTuple):
@@ -54,8 +59,8 @@ class CalibNeed:
         Whether it gets a master bias. Only then can a dark that includes the bias be scaled.
     refused
         The calibs that made this exposure worse when they were tried, with the reason, by id.
-    accepts_later, prefers_imported
-        Whether the camera has ``apply_late_calibs``, and lacks ``replace_imported_calibs``.
+    key
+        The key that a calib without conditions must have. By default, it is that of the exposure.
     """
 
     kind: str
@@ -63,8 +68,8 @@ class CalibNeed:
     at: datetime
     has_bias: bool
     refused: Mapping[str, str]
-    accepts_later: bool = True
-    prefers_imported: bool = True
+    camera: Camera | None = None
+    key: str = ""
 
     @property
     def shows_sky(self) -> bool:
@@ -89,6 +94,7 @@ class Rank(NamedTuple):
     distance: timedelta = timedelta()
     negative_version: int = 0
     time_mismatch: float = 0.0
+    current_mismatch: float = 0.0
 
     @property
     def tier(self) -> tuple[int, ...]:
@@ -100,27 +106,28 @@ def find_misfit(record: CalibRecord, need: CalibNeed, wanted: CalibConditions) -
     """Return why a calib cannot be applied to an exposure; None if it can."""
     conditions = record.conditions
     if conditions is None:
-        if (key := record.physical_filter or "") != (wanted_key := calib_key(need.kind, need.exposure)):
+        if (key := record.physical_filter or "") != (wanted_key := need.key or calib_key(need.kind, need.exposure)):
             code = "filter" if calib_kind(need.kind).is_per_filter else "readout_mode"
             return Reason(code, f"it is for {key or 'the default'}, and not for {wanted_key or 'the default'}")
     elif misfit := _compare_set_up(need.kind, conditions, wanted):
         return misfit
     if not record.is_sound:
-        return Reason("state", ": ".join(filter(None, (f"it was {record.state.value}", record.state_reason))))
+        return Reason("state", ": ".join(filter(None, (f"it was {record.status}", record.state_reason))))
     if misfit := _compare_corrections(record, need):
         return misfit
     if record.valid_to is not None and record.valid_to <= need.at and record.standing is not Standing.SPARE:
         return Reason("validity", f"its validity ended at {record.valid_to:%Y-%m-%dT%H:%M:%S}")
     is_for_verification = need.exposure.image_type == need.kind
-    if need.at < record.valid_from and (conditions is None or is_for_verification or not need.accepts_later):
+    accepts_later = need.camera is None or need.camera.apply_late_calibs
+    if need.at < record.valid_from and (conditions is None or is_for_verification or not accepts_later):
         return Reason("validity", f"its validity starts later, at {record.valid_from:%Y-%m-%dT%H:%M:%S}")
     if conditions is None:
         return None
     is_outdated = need.kind == "flat" and (need.at - record.valid_from).days > MAX_FRESH_AGE_DAYS
-    if is_for_verification and (is_outdated or not _is_comparable(need, conditions, wanted)):
-        return Reason(
-            "not_comparable", "a calibration exposure is compared only with recent masters that were taken like it"
-        )
+    is_too_new = record.standing is Standing.UNCONFIRMED and need.at - record.moment < MIN_REFERENCE_AGE
+    if is_for_verification and (is_outdated or is_too_new or not _is_comparable(need, conditions, wanted)):
+        text = "a calibration exposure is compared only with recent masters that were taken like it"
+        return Reason("not_comparable", text)
     return _compare_dark(need, conditions, wanted) if need.kind == "dark" else None
 
 
@@ -167,12 +174,6 @@ def _is_unscaled(conditions: CalibConditions, wanted: CalibConditions) -> bool:
     return abs(_dark_scale(conditions, wanted) - 1.0) <= TIME_TOLERANCE
 
 
-def _temperature_difference_c(conditions: CalibConditions, wanted: CalibConditions) -> float:
-    if conditions.temperature_c is None or wanted.temperature_c is None:
-        return 0.0
-    return abs(conditions.temperature_c - wanted.temperature_c)
-
-
 def _compare_dark(need: CalibNeed, conditions: CalibConditions, wanted: CalibConditions) -> Reason | None:
     """Return why a dark cannot be applied.
 
@@ -189,7 +190,7 @@ def _compare_dark(need: CalibNeed, conditions: CalibConditions, wanted: CalibCon
     if not can_be_scaled and scale < 1.0 - TIME_TOLERANCE and not is_flat:
         return Reason("exposure_time", f"without a master bias it cannot be scaled {times}")
     is_offset = (conditions.dark_time_s or 0.0) <= MAX_FLAT_DARK_TIME_S and (is_flat or scale > MAX_DARK_SCALE)
-    if _temperature_difference_c(conditions, wanted) > MAX_TEMPERATURE_DIFFERENCE_C and not is_offset:
+    if abs(conditions.measure_warming_c(wanted)) > MAX_TEMPERATURE_DIFFERENCE_C and not is_offset:
         temperatures = f"{conditions.temperature_c:.0f} °C, and the exposure at {wanted.temperature_c:.0f} °C"
         return Reason("temperature", f"it was taken at a sensor temperature of {temperatures}")
     return None
@@ -217,7 +218,11 @@ def rank_fit(record: CalibRecord, need: CalibNeed, wanted: CalibConditions, *, i
         )
     if need.kind != "dark":
         return rank
-    rank = rank._replace(temperature_tier=int(_temperature_difference_c(conditions, wanted) // TEMPERATURE_TIER_C))
+    warming_c = conditions.measure_warming_c(wanted)
+    rank = rank._replace(
+        temperature_tier=int(abs(warming_c) // TEMPERATURE_TIER_C),
+        current_mismatch=abs(2 ** (warming_c / DARK_DOUBLING_C) - 1),
+    )
     if _is_unscaled(conditions, wanted) or (conditions.mixes_times and _dark_scale(conditions, wanted) < 1.0):
         return rank
     # Glow does not grow in proportion to the time, so a dark of the same length is best. Scaling up adds noise, so a

@@ -22,7 +22,7 @@ def replace_calib(
     ------
     ConfigurationError
         Raised if the two are not of the same camera, detector, kind and filter, if they are the same file, or if the
-        other one is not certified.
+        other one is rejected or withdrawn.
     """
     for field in ("camera", "detector", "kind", "physical_filter"):
         expected, actual = getattr(bad_calib, field), getattr(replacement, field)
@@ -32,7 +32,7 @@ def replace_calib(
             )
     if replacement.sha256 == bad_calib.sha256:
         raise ConfigurationError("replacement", f"{replacement.calib_id} is the same file as {bad_calib.calib_id}")
-    if replacement.state is not CalibState.CERTIFIED:
+    if not replacement.is_sound:
         raise ConfigurationError("replacement", f"{replacement.calib_id} is {replacement.state.value}")
     created_at = datetime.now(UTC)
 
@@ -49,6 +49,7 @@ def replace_calib(
             "valid_from": bad_calib.valid_from,
             "valid_to": bad_calib.valid_to,
             "version": version,
+            "state": CalibState.CERTIFIED,
             "admission": None,
             "created_at": created_at,
             "certified_by": author,
@@ -75,9 +76,15 @@ def _provenance_of_copy(original: CalibRecord) -> Provenance | None:
 
 
 def withdraw(
-    results: ResultsStore, camera: str, calib_ids: Iterable[str], *, author: str, reason: str
+    results: ResultsStore,
+    camera: str,
+    calib_ids: Iterable[str],
+    *,
+    author: str,
+    reason: str,
+    bad_input: str | None = None,
 ) -> list[CalibRecord]:
-    """Withdraw certified calibs. Look-ups for earlier times (``as_of``) still find them.
+    """Withdraw those of some calibs that exposures may get. Look-ups for earlier times (``as_of``) still find them.
 
     Raises
     ------
@@ -86,7 +93,9 @@ def withdraw(
     """
     records = [results.calib(camera, calib_id) for calib_id in calib_ids]
     return [
-        results.set_calib_state(camera, record.calib_id, CalibState.WITHDRAWN, author=author, reason=reason)
+        results.set_calib_state(
+            camera, record.calib_id, CalibState.WITHDRAWN, author=author, reason=reason, bad_input=bad_input
+        )
         for record in records
         if record.is_sound
     ]

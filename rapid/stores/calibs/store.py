@@ -28,12 +28,16 @@ from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.exposure.calib_conditions import CalibConditions
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
 from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.times import as_utc
 from rapid.errors import ConfigurationError, NotFoundError, RawError, StoreError
 from rapid.stores.calibs.checksum import mark_verified, verify_checksum
 from rapid.stores.calibs.chooser import CalibChooser
+from rapid.stores.calibs.decide import find_in_use
 from rapid.stores.calibs.file import CalibMetadata, read_table, view_calib, write_calib
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import CalibRecord, CalibState, Provenance
+from rapid.stores.results.registry import find_camera
+from rapid.stores.results.sql import to_naive_utc
 from rapid.stores.results.store import ResultsStore
 
 __all__ = ["CalibStore", "make_calib_id"]
@@ -268,14 +272,18 @@ class CalibStore:
     ) -> CalibRecord | None:
         """Return the calib for an exposure at a time, or None.
 
-        It is the valid one whose validity started last, in its newest version. `CalibCache.get` also considers the
-        readout mode and the other conditions of an exposure.
+        It is the one that an exposure of the sky gets unless its pixels prefer another. With ``as_of`` [UTC], it is the
+        choice at that past time. `CalibCache.get` also considers the readout mode and the other conditions of an exposure.
         """
-        filter_name = (physical_filter or "") if kind in PER_FILTER else ""
+        key = (physical_filter or "") if kind in PER_FILTER else ""
         records = self._results.calibs(
-            camera, kind=kind, detector=detector, physical_filter=filter_name, at=at, as_of=as_of, limit=1
+            camera, kind=kind, detector=detector, physical_filter=key, as_of=as_of, state=None
         )
-        return records[0] if records else None
+        if as_of is not None:
+            for index, record in enumerate(records):
+                events = self._results.calib_events(camera, record.calib_id)
+                records[index] = record.rewind([event for event in events if event.at <= as_utc(as_of)][-1])
+        return next(iter(find_in_use(records, to_naive_utc(at) or at, find_camera(camera))), None)
 
     def load(self, record: CalibRecord) -> CalibPlane:
         """Return a calib's image and variance, which are mapped into memory.

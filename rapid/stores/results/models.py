@@ -365,7 +365,7 @@ POLICY = "policy"
 
 
 class CalibState(StrEnum):
-    """Whether a calib may be chosen for an exposure."""
+    """The stored state of a calib. `CalibRecord.is_sound` says whether exposures may get it."""
 
     CERTIFIED = "certified"
     REJECTED = "rejected"
@@ -430,7 +430,7 @@ class CalibRecord(Model):
     @property
     def status(self) -> str:
         """Its state in one word for people, which is its standing if that says more."""
-        return self.state.value if self.standing in {Standing.ADMITTED, Standing.DECIDED} else self.standing.value
+        return self.standing.describe(self.state.value)
 
     @property
     def is_from_observatory(self) -> bool:
@@ -477,6 +477,15 @@ class CalibRecord(Model):
         if self.standing is Standing.SPARE:
             changes["valid_to"] = None
         return self.model_copy(update=changes)
+
+    def rewind(self, event: "CalibEvent") -> "CalibRecord":
+        """Return the calib as it was after an event of its history."""
+        if (event.state, event.reason) == (self.state, self.state_reason):
+            return self
+        is_admission = self.admission is not None and event.author == POLICY
+        is_unconfirmed = is_admission and event.state is CalibState.REJECTED
+        standing = Standing.UNCONFIRMED if is_unconfirmed else Standing.DECIDED
+        return self.with_decision(event.state, event.reason, standing=standing)
 
 
 class CalibEvent(Model):

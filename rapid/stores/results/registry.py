@@ -1,6 +1,6 @@
 """The registry of calibs: their validity, their states, and all changes of state.
 
-A calib's row is never deleted. Look-ups choose among the certified calibs. With ``as_of`` they return what they would
+A calib's row is never deleted. `rapid.stores.calibs.decide` says which are in use. With ``as_of``, look-ups return what they would
 have found at an earlier time, before later changes. A *retired* calib is one whose file the cleanup has deleted.
 """
 
@@ -11,8 +11,10 @@ from typing import Any, NamedTuple
 import sqlalchemy as sa
 
 from rapid.definitions.calib_admission import COMPARED_KINDS, Standing
+from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, NotFoundError
+from rapid.stores.calibs.decide import find_in_use
 from rapid.stores.results import schema
 from rapid.stores.results.calib_notes import IMPORT_NOTE
 from rapid.stores.results.calib_uses import record_calib_origin
@@ -33,6 +35,9 @@ CALIB_LOCK = 0x63616C6962
 """PostgreSQL advisory lock ("calib" in ASCII), so that versions are assigned and become visible in order."""
 
 MAX_REASON_LENGTH = 1000
+
+MAX_CANDIDATES, MIN_CANDIDATES_PER_DETECTOR = 400, 3
+"""Number of calibs of one kind and key from which all detectors choose. A season of a large focal plane has too many."""
 
 CLEANUP_AUTHOR = "rapid cleanup"
 """Author of the event that records the deletion of a calib's file."""
@@ -59,6 +64,11 @@ IS_IMPORTED = sa.or_(
 )
 """`CalibRecord.is_from_observatory` as a condition of a query."""
 
+STANDING = sa.func.coalesce(
+    schema.calib.c.document["admission", "standing"].as_string(), Standing.ADMITTED.value
+).label("standing")
+"""`CalibRecord.standing` as a column of a query."""
+
 
 def _order_by_preference(prefers_imported: sa.ColumnElement[bool]) -> tuple[sa.ColumnElement[Any], ...]:
     """Return the order in which valid calibs are chosen: imported ones first, and then the newest."""
@@ -71,11 +81,17 @@ def _order_by_preference(prefers_imported: sa.ColumnElement[bool]) -> tuple[sa.C
     return origin, columns.valid_from.desc(), columns.version.desc(), columns.id.desc()
 
 
-def _prefers_imported(camera: str) -> bool:
+def find_camera(name: str) -> Camera | None:
+    """Return the definition of a calib's camera; None if it is gone."""
     try:
-        return not load_camera(camera).replace_imported_calibs
+        return load_camera(name)
     except NotFoundError:
-        return True
+        return None
+
+
+def _prefers_imported(camera: str) -> bool:
+    definition = find_camera(camera)
+    return definition is None or not definition.replace_imported_calibs
 
 
 def _build_candidate_queries() -> tuple[sa.Select[Any], sa.Select[Any]]:
@@ -344,28 +360,29 @@ class CalibRegistry(SqlStore):
     def calibs_in_force(
         self, camera: str, detector: int, at: datetime
     ) -> tuple[dict[tuple[str, str], CalibRecord], datetime | None]:
-        """Return a detector's calibs for exposures at a time [TAI], by kind and filter.
+        """Return a detector's calibs for exposures at a time [TAI] whose sky prefers no others, by kind and filter.
 
         The second value is the next time at which the validity of any of the detector's calibs starts or ends.
         """
-        moment = to_naive_utc(at) or at
-        candidates = self.calib_candidates(camera, detector, moment, depth=1)
-        records = {
-            (record.kind, record.physical_filter or ""): record
-            for record in candidates.records
-            if record.state is CalibState.CERTIFIED and record.is_valid_at(moment)
-        }
-        return records, candidates.until
+        candidates = self.calib_candidates(camera, detector, at)
+        in_use = find_in_use(candidates.records, to_naive_utc(at) or at, find_camera(camera))
+        return {(record.kind, record.physical_filter or ""): record for record in in_use}, candidates.until
 
-    def calib_candidates(self, camera: str, detector: int, at: datetime, *, depth: int) -> CalibCandidates:
+    def calib_candidates(
+        self, camera: str, detector: int, at: datetime, *, depth: int | None = None
+    ) -> CalibCandidates:
         """Return a detector's calibs that are nearest to a time [TAI], in order of preference.
 
         Parameters
         ----------
         depth
             For each key of biases, darks and flats: the number of valid calibs, of other earlier ones, and of later ones.
-            Other kinds have one of each.
+            Other kinds have one of each. The default is the number from which an exposure chooses.
         """
+        if depth is None:
+            definition = find_camera(camera)
+            n_detectors = len(definition.detectors) if definition else 1
+            depth = max(MAX_CANDIDATES // n_detectors, MIN_CANDIDATES_PER_DETECTOR)
         parameters = {"camera": camera, "detector": detector, "moment": to_naive_utc(at)}
         rows = self._fetch(
             _CANDIDATES_QUERY, parameters | {"prefers_imported": _prefers_imported(camera), "depth": depth}

@@ -8,12 +8,13 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from rapid.definitions.calib_admission import Standing
 from rapid.errors import NotFoundError, StoreError
 from rapid.stores.products.naming import StoredFile
 from rapid.stores.products.store import VerifiableStore
 from rapid.stores.results import schema
 from rapid.stores.results.models import CalibState
-from rapid.stores.results.registry import IS_IMPORTED
+from rapid.stores.results.registry import IS_IMPORTED, STANDING
 from rapid.stores.results.sql import SqlStore
 from rapid.stores.retention.models import FileCategory, KeepReason, Survey
 
@@ -130,6 +131,7 @@ class CalibUsage(SqlStore):
             calib.kind,
             calib.physical_filter,
             calib.state,
+            STANDING,
             calib.valid_from,
             calib.valid_to,
             calib.document["path"].as_string().label("path"),
@@ -161,7 +163,8 @@ def _select_out_of_use(series: Iterable[sa.Row[Any]], cutoff: datetime) -> list[
         if calib.retired_at is None and (calib.changed_at or calib.created_at) > cutoff:
             continue
         is_certified = calib.state == CalibState.CERTIFIED.value
-        if is_replaced or not is_certified or (calib.valid_to is not None and calib.valid_to <= cutoff):
+        is_sound = is_certified or calib.standing == Standing.UNCONFIRMED
+        if is_replaced or not is_sound or (calib.valid_to is not None and calib.valid_to <= cutoff):
             out_of_use.append(calib)
         is_replaced |= is_certified and calib.valid_to is None and calib.valid_from <= cutoff
     return out_of_use

@@ -69,14 +69,14 @@ def calibration_routes(archive: NightArchive) -> APIRouter:
         rejected = await reader.query_results(
             lambda: results.calibs(camera, state=CalibState.REJECTED, near_night=day_obs)
         )
-        exposure_ids = {summary.exposure for summary in summaries}
-        unconfirmed = [one for one in rejected if one.standing.awaits_sky and one.build_exposure in exposure_ids]
-        for item in verified_items:
-            if item.is_master:
-                of_kind = (calib for calib in unconfirmed if calib.kind == item.kind)
-                item.unconfirmed = [calib.detector for calib in of_kind if calib.build_exposure == item.exposure_id]
+        builds = {(item.kind, item.exposure_id): item for item in verified_items if item.is_master}
+        for calib in rejected:  # An unconfirmed calib is stored as rejected.
+            if calib.is_sound and (build := builds.get((calib.kind, calib.build_exposure or 0))):
+                build.unconfirmed.append(calib.detector)
         return CalibrationNight(
-            readiness=describe_readiness(summaries, unconfirmed_kinds=(calib.kind for calib in unconfirmed)),
+            readiness=describe_readiness(
+                summaries, unconfirmed_kinds=(item.kind for item in verified_items if item.unconfirmed)
+            ),
             flats=await reader.query_results(lambda: describe_night_flats(results, archive.camera, summaries)),
             day_obs=day_obs,
             previous=max((day for day in nights if day < day_obs), default=None),
@@ -128,7 +128,7 @@ def calibration_routes(archive: NightArchive) -> APIRouter:
             make_master_views,
             calibs,
             reader.detector_names,
-            prefers_imported=not reader.camera.replace_imported_calibs,
+            camera=reader.camera,
             now=datetime.now(UTC),
         )
 

@@ -1,14 +1,14 @@
 """Convert stored verification results and calib records to the response models of the Calibrations page."""
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
 from payloads.verification.models import Outcome, Verification, worst_outcome
 from rapid.definitions.calib_admission import Standing
+from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.names import short_name_exposure
-from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.store import name_built_calib
 from rapid.display.api.calibrations.models import (
     AmpTest,
@@ -20,7 +20,8 @@ from rapid.display.api.calibrations.models import (
     VerifiedItemView,
 )
 from rapid.documents import from_attributes
-from rapid.stores.results.models import CalibRecord, CalibState, DetectorResult, DetectorState, ExposureSummary
+from rapid.stores.calibs.decide import find_in_use
+from rapid.stores.results.models import CalibRecord, DetectorResult, DetectorState, ExposureSummary
 
 
 def make_verified_item_view(summary: ExposureSummary) -> VerifiedItemView | None:
@@ -165,7 +166,7 @@ def make_detector_tests(verified_item: VerifiedItemView, result: DetectorResult)
 
 
 def make_master_views(
-    calibs: Iterable[CalibRecord], detector_names: Mapping[int, str], *, now: datetime, prefers_imported: bool = True
+    calibs: Sequence[CalibRecord], detector_names: Mapping[int, str], *, camera: Camera, now: datetime
 ) -> list[MasterCalibSet]:
     """Return masters grouped by build, newest first.
 
@@ -174,24 +175,11 @@ def make_master_views(
     now
         The current time in UTC, used to find the masters that are in use.
     """
-
-    def rank(calib: CalibRecord) -> tuple[bool, datetime, int]:
-        return prefers_imported and calib.is_from_observatory, calib.valid_from, calib.version
-
     calibs_by_build: dict[tuple[Any, ...], list[CalibRecord]] = {}
     for calib in calibs:
         key = (calib.kind, calib.physical_filter or "", calib.valid_from, calib.version)
         calibs_by_build.setdefault(key, []).append(calib)
-    newest_valid_calibs: dict[tuple[str, str, int], CalibRecord] = {}
-    for calib in (calib for build_calibs in calibs_by_build.values() for calib in build_calibs):
-        is_valid = as_utc(calib.valid_from) <= now and (calib.valid_to is None or now < as_utc(calib.valid_to))
-        if calib.state is not CalibState.CERTIFIED or not is_valid:
-            continue
-        calib_key = (calib.kind, calib.physical_filter or "", calib.detector)
-        previous = newest_valid_calibs.get(calib_key)
-        if previous is None or rank(calib) > rank(previous):
-            newest_valid_calibs[calib_key] = calib
-    in_use_ids = {calib.calib_id for calib in newest_valid_calibs.values()}
+    in_use_ids = {calib.calib_id for calib in find_in_use(calibs, now.replace(tzinfo=None), camera)}
     views = [_make_master_view(build_calibs, detector_names, in_use_ids) for build_calibs in calibs_by_build.values()]
     return sorted(views, key=lambda view: (view.created_at, view.kind), reverse=True)
 
@@ -229,5 +217,5 @@ def _describe_admission(calib: CalibRecord) -> str:
         return ""
     decision = calib.admission.reason
     if calib.state_reason != decision:
-        decision = f"It was {calib.state.value}: {calib.state_reason or 'no reason was given'}."
+        decision = f"It was {calib.status}: {calib.state_reason or 'no reason was given'}."
     return f"{calib.admission.comparison} {decision}".strip()

@@ -22,6 +22,7 @@ class AffectedCalib(FrozenModel):
     state: str = Field(
         default="", description="certified, rejected, withdrawn; empty if the registry has no such calib."
     )
+    status: str = Field(default="", description="Its state, or else spare, unconfirmed or provisional.")
 
 
 class AffectedBatch(FrozenModel):

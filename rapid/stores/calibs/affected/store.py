@@ -9,10 +9,12 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from rapid.definitions.calib_admission import Standing
 from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.stores.calibs.affected.decide import compute_stages
 from rapid.stores.calibs.affected.models import AffectedBatch, AffectedCalib, AffectedCalibsAndResults, AffectedError
 from rapid.stores.results import schema
+from rapid.stores.results.registry import STANDING
 from rapid.stores.results.sql import SqlStore
 
 MAX_VALUES_PER_STATEMENT = 500
@@ -129,7 +131,7 @@ class ProvenanceStore(SqlStore):
                 calib_id=calib_ids_by_number[calib_number],
                 stage=stage,
                 because_of=(*bad_exposure_by_calib.get(calib_number, ()), *sorted(parents[calib_number])),
-                state=states.get(calib_ids_by_number[calib_number], ""),
+                **states.get(calib_ids_by_number[calib_number], {}),
             )
             for calib_number, stage in stages.items()
             if stage > 0
@@ -209,10 +211,14 @@ class ProvenanceStore(SqlStore):
         columns = schema.calib_name.c
         return {row.id: row.calib_id for row in self._fetch_in(sa.select(columns.id, columns.calib_id), column, values)}
 
-    def _read_states(self, camera: str, calib_ids: Iterable[str]) -> dict[str, str]:
+    def _read_states(self, camera: str, calib_ids: Iterable[str]) -> dict[str, dict[str, str]]:
+        """Return the fields ``state`` and ``status`` of each calib."""
         columns = schema.calib.c
-        statement = sa.select(columns.calib_id, columns.state).where(columns.camera == camera)
-        return {row.calib_id: row.state for row in self._fetch_in(statement, columns.calib_id, calib_ids)}
+        statement = sa.select(columns.calib_id, columns.state, STANDING).where(columns.camera == camera)
+        return {
+            row.calib_id: {"state": row.state, "status": Standing(row.standing).describe(row.state)}
+            for row in self._fetch_in(statement, columns.calib_id, calib_ids)
+        }
 
     def _fetch_in(self, statement: sa.Select[Any], column: Any, values: Iterable[Any]) -> Iterator[Any]:
         """Read the rows whose column has one of many values, in several statements."""

@@ -216,7 +216,7 @@ async function showAffected(master) {
   await orComplain($("#master-error"), async () => {
     const found = await getJSON(`/api/calibs/${encodeURIComponent(master.calib_id)}/affected`);
     const others = masters.filter((one) => one.kind === kindOf(master)).flatMap((one) => one.detectors)
-      .filter((one) => one.detector === master.detector && one.calib_id !== master.calib_id && one.state === "certified").map((one) => one.calib_id);
+      .filter((one) => one.detector === master.detector && one.calib_id !== master.calib_id && !["rejected", "withdrawn"].includes(one.status)).map((one) => one.calib_id);
     tellAffected(found, { calib: master.calib_id }, { others });
   });
 }

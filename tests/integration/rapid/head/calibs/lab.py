@@ -86,6 +86,8 @@ class Lab:
     """A function that modifies an exposure's counts before they are written."""
     day: int = 0
     """Days since the first one."""
+    keys: dict[str, float] = field(default_factory=dict)
+    """Further cards of the headers."""
 
     def __post_init__(self) -> None:
         rng = np.random.default_rng(self.seed)
@@ -199,7 +201,7 @@ class Lab:
         raws = self.folder / "raws"
         raws.mkdir(exist_ok=True)
         path = raws / f"{planned.obs_id}_{det.name}.fits"
-        path.write_bytes(raw_bytes(primary_header(planned, self.camera, det), counts, det, compress=False))
+        path.write_bytes(raw_bytes(primary_header(planned, self.camera, det) | self.keys, counts, det, compress=False))
         self.taken[exposure] = (ImageType(kind), path)
         return exposure
 

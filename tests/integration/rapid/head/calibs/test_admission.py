@@ -42,10 +42,12 @@ def test_each_exposure_is_within_a_tenth_of_the_error_with_the_best_calibs(make,
 
 
 @pytest.mark.slow("plays two weeks")
-@pytest.mark.parametrize("seed", [201, 202])
-def test_so_is_each_exposure_of_a_portable_camera(make, seed):
-    outcomes = play_portable_nights(ChangingCamera(make(definition=CAMERAS["small telescope"], seed=seed)), 14)
+@pytest.mark.parametrize(("seed", "is_cooled"), [(201, True), (202, False)])
+def test_so_is_each_exposure_of_a_portable_camera(make, seed, is_cooled):
+    camera = ChangingCamera(make(definition=CAMERAS["small telescope"], seed=seed))
+    outcomes = play_portable_nights(camera, 14, is_cooled=is_cooled)
     assert [(ratio, events) for ratio, events in outcomes if ratio > 1.1] == []
+    assert any("dewed" in events for _, events in outcomes)
 
 
 def test_a_sky_that_cannot_tell_gets_its_own_nights_flat_but_no_later_one(camera):

@@ -31,15 +31,18 @@ def test_darks_and_flat_darks_need_no_biases(small_night, judge):
     assert_calibrated(judged.calibrate("light").image)
 
 
-@pytest.mark.parametrize("has_other_calibs", [False, True])
-def test_frames_with_an_automatic_dark_get_only_their_flat(small_night, judge, has_other_calibs):
+@pytest.mark.parametrize(
+    ("has_other_calibs", "cards"),
+    [(False, {"CALSTAT": "BD"}), (True, {"CALSTAT": "BD"}), (True, {"HISTORY": "Auto Dark Subtraction"})],
+)
+def test_frames_with_an_automatic_dark_get_only_their_flat(small_night, judge, has_other_calibs, cards):
     if has_other_calibs:
         small_night.biases()
         small_night.darks()
     for path in [*small_night.flats(), small_night.light()]:
         with fits.open(path, mode="update") as (hdu,):
             hdu.data = np.rint(hdu.data - BIAS - DARK_RATE * hdu.header["EXPTIME"] + 100).astype(np.uint16)
-            hdu.header.update(CALSTAT="BD", PEDESTAL=-100)
+            hdu.header.update(cards, PEDESTAL=-100)
     judged = judge()
     assert (judged.exposures["light"].calibs, judged.notes) == (("flat",), [])
     assert_calibrated(judged.calibrate("light").image)
@@ -52,6 +55,31 @@ def test_an_old_library_serves_until_the_sky_prefers_fresh_darks_of_another_leng
     small_night.darks(time_s=240.0, warmth=warmth)
     small_night.light(warmth=warmth)
     assert f"-dark-{series}" in judge().calibrate("light").calib_ids["dark"]
+
+
+@pytest.mark.parametrize(
+    ("darks", "best"),
+    [
+        pytest.param([(240.0, -10.0), (120.0, -6.5)], "240s_-10C", id="a longer dark beats a warm one"),
+        pytest.param([(120.0, -12.2), (120.0, -6.2)], "120s_-1", id="the closer of two that are off"),
+        pytest.param([(13.0, -10.0), (120.0, -9.3)], "120s", id="a short dark is too noisy"),
+    ],
+)
+def test_the_dark_that_leaves_the_smallest_error_wins(small_night, judge, darks, best):
+    small_night.biases(-3 * DAY)
+    for day, (time_s, temperature_c) in enumerate(darks, -2):
+        warmth = 2 ** ((temperature_c + 10) / 6)
+        small_night.darks(day * DAY, time_s, warmth=warmth, **{"CCD-TEMP": temperature_c})
+    small_night.light()
+    assert f"-dark-{best}" in judge().calibrate("light").calib_ids["dark"]
+
+
+def test_tonights_dust_outweighs_the_rotator_angle_of_an_earlier_flat(small_night, judge):
+    small_night.biases(-7 * DAY - 20)
+    small_night.flats(-7 * DAY, make_response(centre=(100, 90)), ROTATANG=90.0)
+    small_night.flats(ROTATANG=0.0)
+    small_night.light(ROTATANG=90.0, sky_e=3000.0)
+    assert "20261120" in judge().calibrate("light").calib_ids["flat"]
 
 
 def test_a_library_of_later_days_gives_each_exposure_its_dark(small_night, judge):

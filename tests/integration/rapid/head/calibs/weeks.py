@@ -60,19 +60,36 @@ class ChangingCamera:
         for _ in range(2):
             self.change("flat")
 
+    def remove_cooler(self) -> None:
+        """Give the sensor the dark current and the warm pixels that it has at 12 °C."""
+        shape, random = self.x.shape, self.random
+        is_warm = random.random(shape) < 0.01
+        self._rate_at_12_c = 1.5 * random.lognormal(0, 0.3, shape) + is_warm * random.lognormal(2, 0.7, shape)
+
+    def set_temperature(self, temperature_c: float) -> None:
+        """Warm or cool a sensor without a cooler. Its dark current doubles in 6.5 °C."""
+        self.lab.keys["CCD-TEMP"] = round(temperature_c, 1)
+        self.lab.truth.dark_rate = self._rate_at_12_c * 2 ** ((temperature_c - 12) / 6.5)
+
+    def take_darks(self, time_s: float, *, n: int = 5):
+        """Take darks of any length, and return the record of their master."""
+        return self.lab.build_calib("dark", [self.lab.take("dark", time_s=time_s) for _ in range(n)])
+
     def take_series(self, kind: str, how: str = "sound", *, n: int = 5) -> list[int]:
-        """Take a series that is sound, short (two brief or faint frames), spoiled throughout, or has one odd frame."""
+        """Take a series that is sound, short (two brief or faint frames), spoiled or dewed throughout, or has one odd frame."""
         time_s = {"bias": 0.0, "dark": TIME_S, "flat": 2.0}[kind]
         level_e = 25_000.0 * (kind == "flat")
         if how == "short":
             n, time_s, level_e = 2, time_s / self.random.choice([6, 30]), level_e / 12
 
         ramp = self.random.choice([self.x, 1 - self.x, self.y, 1 - self.y])
-        if kind == "flat":
+        if how == "dewed":
+            spoil = -self.random.uniform(0.05, 0.12) * level_e * np.exp(-((self._distance() / 0.25) ** 2))
+        elif kind == "flat":
             spoil = -self.random.uniform(0.1, 0.4) * level_e * ramp
         else:
             spoil = self.random.uniform(20, 45) * (np.exp(-3 * ramp) + (kind == "dark") * self.random.integers(2))
-        spoiled = {"spoiled": range(n), "odd": [self.random.integers(n)]}.get(how, ())
+        spoiled = {"spoiled": range(n), "dewed": range(n), "odd": [self.random.integers(n)]}.get(how, ())
         return [
             self.lab.take(kind, level_e=level_e, time_s=time_s, image=spoil * (index in spoiled)) for index in range(n)
         ]
@@ -81,13 +98,22 @@ class ChangingCamera:
         """Take a series, and return the record of its master."""
         return self.lab.build_calib(kind, self.take_series(kind, how, **series))
 
-    def observe(self, sky_e: float = 1000.0, *, max_gradient: float = 0.01):
-        """Take and process a field of stars with a galaxy; return the result and the true image."""
-        gradient = self.random.uniform(-max_gradient, max_gradient)
-        scene = sky_e * (1 + gradient * self.x + 0.2 * np.exp(-self._distance() / 0.03))
+    def make_scene(self, sky_e: float, gradient: complex) -> np.ndarray:
+        """Return a field of stars with a galaxy. The gradient is the sky's change across the field, as x + 1j * y."""
+        slope = gradient.real * self.x + gradient.imag * self.y
+        scene = sky_e * (1 + slope + 0.2 * np.exp(-self._distance() / 0.03))
         for _ in range(15):
             scene += self.random.uniform(200, 3000) * np.exp(-((self._distance() * len(self.x) / 2.5) ** 2))
-        return self.lab.process(self.lab.take("science", time_s=TIME_S, image=scene)), scene
+        return scene
+
+    def expose(self, scene: np.ndarray):
+        """Take and process an exposure of the sky, and return its result."""
+        return self.lab.process(self.lab.take("science", time_s=TIME_S, image=scene))
+
+    def observe(self, sky_e: float = 1000.0):
+        """Take and process a field under an even sky; return the result and the true image."""
+        scene = self.make_scene(sky_e, self.random.uniform(-0.01, 0.01))
+        return self.expose(scene), scene
 
     def calibrate(self, result, *, with_calibs: bool = True) -> np.ndarray:
         """Return the image of a result."""
@@ -139,36 +165,57 @@ def play_days(camera: ChangingCamera, n_days: int) -> list[tuple[float, str]]:
     return outcomes
 
 
-def play_portable_nights(camera: ChangingCamera, n_nights: int) -> list[tuple[float, str]]:
+def play_portable_nights(camera: ChangingCamera, n_nights: int, *, is_cooled: bool) -> list[tuple[float, str]]:
     """Like `play_days`, for a camera with an old library that is often mounted anew, and gets flats at dusk or dawn.
 
-    A spoiled flat is left out under the Moon and in narrowband, where the pixels cannot tell it from a sound one.
+    Each night has a field before and after a meridian flip, and the worse of its two ratios. It is infinite if their flats
+    differ. No flat is spoiled where the pixels cannot tell: in narrowband, or by a mere tilt under a gradient.
     """
     lab, random, outcomes = camera.lab, camera.random, []
-    for kind in KINDS:
-        camera.build(kind, n=8)
+    camera.build("bias", n=8)
+    if is_cooled:
+        camera.build("dark", n=8)
+    else:
+        camera.remove_cooler()
+        for temperature_c in (8.0, 12.0, 16.0):
+            camera.set_temperature(temperature_c)
+            camera.take_darks(2 * TIME_S)
+    camera.build("flat", n=8)
 
     for day in range(45, 45 + n_nights):
         lab.day = day
-        is_remounted = random.random() < 0.6
+        is_remounted = random.random() < 0.5
         if is_remounted:
             camera.mount_anew()
-        if random.random() < 0.3:
-            lab.build("dark", [lab.take("dark", time_s=TIME_S / 3) for _ in range(4)])
+        temperature_c = random.uniform(8, 16)
+        if not is_cooled:
+            camera.set_temperature(temperature_c + random.uniform(0, 4))
+        if random.random() < 0.4:
+            camera.take_darks(random.choice([TIME_S / 3, TIME_S]), n=4)
+        if not is_cooled:
+            camera.set_temperature(temperature_c)
 
         sky_e = float(random.choice([8, 200, 3000]))
-        is_moonlit = random.random() < 0.3
-        can_be_spoiled = not (is_remounted or is_moonlit or sky_e < 100)
-        how = "spoiled" if can_be_spoiled else "sound"
+        gradient = random.choice([0.01, random.uniform(0.02, 0.1), 0.1])
+        how = "sound"
+        if not is_remounted and sky_e > 100:
+            how = random.choice(["spoiled", "dewed"]) if gradient <= 0.01 else "dewed"
 
         when = random.choice(["dusk", "dawn"])
         if when == "dusk":
             camera.build("flat", how)
-        result, scene = camera.observe(sky_e, max_gradient=0.2 if is_moonlit else 0.01)
+        scene = camera.make_scene(sky_e, gradient * np.exp(2j * np.pi * random.random()))
+        scenes = scene, scene[::-1, ::-1]
+        results = [camera.expose(scene) for scene in scenes]
         if when == "dawn":
             camera.build("flat", how)
-            result = lab.process(result.exposure)
+            results = [lab.process(result.exposure) for result in results]
 
-        events = f"day {lab.day}, {is_remounted=}, {is_moonlit=}, {how} flats at {when}, sky of {sky_e:g}"
-        outcomes.append((camera.measure_error_ratio(result, scene), f"{events} gets {result.provenance.calibs}"))
+        ratio = max(map(camera.measure_error_ratio, results, scenes))
+        calibs = [result.provenance.calibs for result in results]
+        events = (
+            f"day {day}, {is_remounted=}, {how} flats at {when}, sky of {sky_e:g} with a gradient of {gradient:.2f}"
+        )
+        is_steady = calibs[0].get("flat") == calibs[1].get("flat")
+        outcomes.append((ratio if is_steady else np.inf, f"{events}, at {lab.keys}, gets {calibs}"))
     return outcomes
