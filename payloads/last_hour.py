@@ -19,7 +19,7 @@ from payloads.night.exposures import (
     measured_transparency,
 )
 from payloads.night.models import ReportModel
-from payloads.night.totals import DEGRADED_GRADES, Night, format_cause
+from payloads.night.totals import DEGRADED_GRADES, Night
 from payloads.night.wording import format_percent
 from payloads.verdict.verdict import Judgement, LimitedQuantity
 
@@ -128,9 +128,9 @@ def _describe_grades(exposures: Sequence[NightExposure], night: Night[NightExpos
     causes = Counter(
         cause
         for exposure in exposures
-        if night.get_grade(exposure) in DEGRADED_GRADES and (cause := night.find_main_cause(exposure))
+        if night.get_grade(exposure) in DEGRADED_GRADES and (cause := night.find_main_cause(exposure)).kind
     )
-    titles = ", ".join(format_cause(cause) for cause, _ in causes.most_common(MAX_CAUSES))
+    titles = ", ".join(cause.title for cause, _ in causes.most_common(MAX_CAUSES))
     return f"{counts} ({titles})" if titles else counts or f"{len(exposures)} exposures"
 
 

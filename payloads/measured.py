@@ -1,6 +1,7 @@
 """Protocols for the stored results of detectors and exposures, as science code for the whole focal plane reads them."""
 
 import math
+from collections.abc import Mapping
 from datetime import datetime
 from typing import Any, Protocol
 
@@ -20,6 +21,11 @@ def as_finite_float(value: object) -> float | None:
     if value is None or isinstance(value, bool) or not isinstance(value, int | float) or not math.isfinite(value):
         return None
     return float(value)
+
+
+def find_metric(metrics: Mapping[str, Any], name: str) -> Any:
+    """Return a metric of a summary, or its median if it is one of the detectors; None if there is neither."""
+    return metrics.get(name, metrics.get(f"{name}_median"))
 
 
 class MeasuredDetector(Protocol):

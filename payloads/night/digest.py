@@ -153,7 +153,7 @@ def _describe_losses(digest: NightDigest, *, has_stops: bool) -> str:
     periods = [
         chapter
         for chapter in digest.story
-        if chapter.cause == main_loss.cause and chapter.n_bad and not chapter.is_secondary
+        if chapter.text == main_loss.text and chapter.n_bad and not chapter.is_secondary
     ]
     worst = max(periods, key=lambda chapter: (chapter.hours, chapter.n_bad), default=None)
     when = _describe_time(worst)
@@ -177,7 +177,7 @@ def _describe_stops(stops: Sequence[Gap]) -> str:
 
 def _suggest_setting(digest: NightDigest, night: Night[NightExposure]) -> str:
     """Return how to say that a defocus, which has degraded exposures, was intended; empty without one."""
-    defocused = [exposure for exposure in night.in_focus if night.find_main_cause(exposure) == CauseKind.FOCUS]
+    defocused = [exposure for exposure in night.in_focus if night.find_main_cause(exposure).kind == CauseKind.FOCUS]
     if not any(loss.cause == CauseKind.FOCUS for loss in digest.lost):
         return ""
     if any(

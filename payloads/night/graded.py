@@ -84,7 +84,7 @@ def describe_exposure(
         band=metadata.band,
         is_for_focus=is_for_focus(exposure),
         grade=grade,
-        cause=night.find_main_cause(exposure) if grade in DEGRADED_GRADES else "",
+        cause=night.find_main_cause(exposure).kind if grade in DEGRADED_GRADES else "",
         reason=night.explain_grade(exposure),
         fwhm=fwhm,
         fwhm_limit=fwhm_check.limit * fwhm / fwhm_check.value if fwhm and fwhm_check and fwhm_check.value else None,

@@ -7,9 +7,9 @@ from pydantic import Field
 
 from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time
 from payloads.night.models import ReportModel
-from payloads.night.totals import DEGRADED_GRADES, Night, format_cause
+from payloads.night.totals import DEGRADED_GRADES, CauseLabel, Night
 from payloads.night.wording import uncapitalise
-from payloads.verdict.verdict import Judgement
+from payloads.verdict.verdict import Cause, CauseKind, Judgement
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.names import short_name_exposure
 
@@ -75,8 +75,8 @@ def make_chapters(night: Night[NightExposure]) -> list[Chapter]:
     Good exposures end a chapter only if there are several in a row. A chapter runs from the first to the last exposure
     that its cause has degraded, as the verdicts and the alerts do.
     """
-    periods: list[tuple[str, list[NightExposure]]] = []
-    open_periods: dict[str, tuple[int, list[NightExposure]]] = {}
+    periods: list[tuple[CauseLabel, list[NightExposure]]] = []
+    open_periods: dict[CauseLabel, tuple[int, list[NightExposure]]] = {}
     for index, exposure in enumerate(night.in_focus):
         for cause in _list_causes(exposure, night):
             last_index, period_exposures = open_periods.get(cause, (-1, []))
@@ -96,7 +96,7 @@ def make_chapters(night: Night[NightExposure]) -> list[Chapter]:
     return sorted(chapters, key=lambda chapter: order[chapter.exposures[0]])
 
 
-def _trim(cause: str, period_exposures: list[NightExposure], night: Night[NightExposure]) -> list[NightExposure]:
+def _trim(cause: CauseLabel, period_exposures: list[NightExposure], night: Night[NightExposure]) -> list[NightExposure]:
     degraded = [
         index for index, exposure in enumerate(period_exposures) if night.get_grade(exposure) in DEGRADED_GRADES
     ]
@@ -109,7 +109,7 @@ def _time_between(before: NightExposure, after: NightExposure) -> timedelta:
     return later_begin - earlier_begin if earlier_begin is not None and later_begin is not None else timedelta()
 
 
-def _list_causes(exposure: NightExposure, night: Night[NightExposure]) -> list[str]:
+def _list_causes(exposure: NightExposure, night: Night[NightExposure]) -> list[CauseLabel]:
     """Return the causes that degraded an exposure. For a Good one, only those with a large loss; none if overridden.
 
     A cause's ``cost`` is the fraction of the effective exposure time that it takes away.
@@ -117,17 +117,22 @@ def _list_causes(exposure: NightExposure, night: Night[NightExposure]) -> list[s
     causes = exposure.verdict.causes_to_correct if exposure.verdict is not None else ()
     if night.get_grade(exposure) in DEGRADED_GRADES:
         # Skip causes that are only remarks and do not affect the image, such as an inconsistent header.
-        harmful = (cause for cause in causes if cause.cost or cause.grade or cause.kind.spec.explains)
-        return list(dict.fromkeys([night.find_main_cause(exposure), *(cause.kind.value for cause in harmful)]))
+        harmful = (cause for cause in causes if _is_harmful(cause))
+        return list(dict.fromkeys([night.find_main_cause(exposure), *map(_label, harmful)]))
     is_good = exposure.verdict is not None and exposure.verdict.judgement is Judgement.GOOD
-    return list(
-        dict.fromkeys(
-            cause.kind.value for cause in causes if is_good and (cause.cost or 0.0) >= MIN_EFFECTIVE_TIME_LOSS
-        )
-    )
+    costly = (cause for cause in causes if is_good and (cause.cost or 0.0) >= MIN_EFFECTIVE_TIME_LOSS)
+    return list(dict.fromkeys(map(_label, costly)))
 
 
-def _make_chapter(cause: str, period_exposures: list[NightExposure], night: Night[NightExposure]) -> Chapter:
+def _is_harmful(cause: Cause) -> bool:
+    return bool(cause.cost or cause.grade or cause.kind.spec.explains) or cause.kind is CauseKind.SITE_LIMIT
+
+
+def _label(cause: Cause) -> CauseLabel:
+    return CauseLabel(cause.kind.value, cause.title)
+
+
+def _make_chapter(cause: CauseLabel, period_exposures: list[NightExposure], night: Night[NightExposure]) -> Chapter:
     bad = [exposure for exposure in period_exposures if night.get_grade(exposure) is Judgement.BAD]
     main_causes = {
         night.find_main_cause(exposure) for exposure in period_exposures if night.get_grade(exposure) in DEGRADED_GRADES
@@ -140,8 +145,8 @@ def _make_chapter(cause: str, period_exposures: list[NightExposure], night: Nigh
     return Chapter(
         begin=min((begin for begin, _ in begins), default=None),
         end=max((begin + timedelta(seconds=seconds) for begin, seconds in begins), default=None),
-        cause=cause,
-        text=format_cause(cause),
+        cause=cause.kind,
+        text=cause.title,
         n_bad=len(bad),
         n_usable=sum(night.get_grade(exposure) is Judgement.USABLE for exposure in period_exposures),
         is_secondary=bool(main_causes) and cause not in main_causes,

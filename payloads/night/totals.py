@@ -4,13 +4,12 @@ from collections import Counter
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cached_property
-from typing import Generic, TypeVar
+from typing import Generic, NamedTuple, TypeVar
 
 from payloads.measured import as_finite_float
 from payloads.night.exposures import NightExposure, get_exposure_time, get_filter
 from payloads.night.models import LostTime
 from payloads.night.wording import join_with_and, uncapitalise
-from payloads.verdict.causes import CauseKind
 from payloads.verdict.verdict import Judgement, Verdict, capitalise
 from rapid.definitions.exposure.models import ImageType
 
@@ -41,22 +40,18 @@ def summarise_reason(verdict: Verdict, *, with_numbers: bool = True) -> str:
     """
     is_short = not with_numbers and verdict.causes_to_correct
     reason = f"{verdict.causes_to_correct[0].text}." if is_short else verdict.undated_reason
-    further = list(dict.fromkeys(uncapitalise(cause.kind.spec.title) for cause in verdict.further_causes))
+    further = list(dict.fromkeys(uncapitalise(cause.title) for cause in verdict.further_causes))
     return capitalise(reason) + (f" Also {join_with_and(further)}." if further else "")
 
 
-def format_cause(cause: str) -> str:
-    """Return the title of a cause.
+class CauseLabel(NamedTuple):
+    """A cause as the reports count it. Each of a site's limits has a title of its own, but all have one kind."""
 
-    Examples
-    --------
-    >>> format_cause("patchy_clouds"), format_cause("")
-    ('Patchy cloud', 'No cause found')
-    """
-    if cause == OBSERVER_OVERRIDE:
-        return "Observer override"
-    return CauseKind(cause).spec.title if cause else "No cause found"
+    kind: str
+    title: str
 
+
+NO_CAUSE = CauseLabel("", "No cause found")
 
 ExposureT = TypeVar("ExposureT", bound=NightExposure, covariant=True)
 
@@ -102,12 +97,14 @@ class Night(Generic[ExposureT]):
             return observers_reason or ("" if exposure.exposure in self.observer_overrides else "It has no verdict.")
         return f"{summarise_reason(verdict)} {observers_reason}".strip()
 
-    def find_main_cause(self, exposure: NightExposure) -> str:
+    def find_main_cause(self, exposure: NightExposure) -> CauseLabel:
         """Return the main cause of an exposure that is not good, or `OBSERVER_OVERRIDE` if only an override downgraded it."""
         verdict = exposure.verdict
         if exposure.exposure in self.observer_overrides and (verdict is None or verdict.judgement is Judgement.GOOD):
-            return OBSERVER_OVERRIDE
-        return "" if verdict is None else verdict.main_cause or ""
+            return CauseLabel(OBSERVER_OVERRIDE, "Observer override")
+        if verdict is None or verdict.main_cause is None:
+            return NO_CAUSE
+        return CauseLabel(verdict.main_cause, verdict.main_cause_title)
 
     @property
     def verdicts(self) -> dict[str, int]:
@@ -118,17 +115,16 @@ class Night(Generic[ExposureT]):
     @property
     def lost(self) -> list[LostTime]:
         """Lost exposures and hours by main cause, the largest loss first."""
-        by_cause: dict[str, list[ExposureT]] = {}
+        by_cause: dict[CauseLabel, list[ExposureT]] = {}
         for exposure in self.in_focus:
             if self.get_grade(exposure) in DEGRADED_GRADES:
                 by_cause.setdefault(self.find_main_cause(exposure), []).append(exposure)
         lost = []
-        for cause, members in by_cause.items():
+        for (cause, text), members in by_cause.items():
             bad = [exposure for exposure in members if self.get_grade(exposure) is Judgement.BAD]
             hours = sum(get_exposure_time(exposure) for exposure in bad) / 3600
-            text = format_cause(cause)
             lost.append(LostTime(cause=cause, text=text, n_bad=len(bad), n_usable=len(members) - len(bad), hours=hours))
-        return sorted(lost, key=lambda entry: (-entry.hours, -entry.n_bad, -entry.n_usable, entry.cause))
+        return sorted(lost, key=lambda entry: (-entry.hours, -entry.n_bad, -entry.n_usable, entry.cause, entry.text))
 
     @property
     def n_complete(self) -> int:

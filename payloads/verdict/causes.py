@@ -478,4 +478,10 @@ class CauseKind(StrEnum):
     CALIBRATION = "calibration", CauseSpec(
         "Failed verification", "A bias, dark or flat failed a test. The Calibrations page shows the test and the amplifier.")
 
+    # The site's own requirements.
+
+    SITE_LIMIT = "site_limit", CauseSpec(
+        "Limit of the site", "A metric misses a limit in the site's file of requirements, which has the title and the action.",
+        is_actionable=True)
+
     # fmt: on

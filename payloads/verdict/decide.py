@@ -84,7 +84,7 @@ def _find_unmeasured(not_measured: Sequence[NotMeasured], code: str) -> NotMeasu
 def _find_implied_misses(missed: Sequence[Check], causes: Sequence[Cause]) -> list[Check]:
     """Return the miss of the effective exposure time, if one of the losses that it includes is graded as badly."""
     other_grades = [cause.grade for cause in causes]
-    other_grades += [check.judgement for check in missed if not _is_total(check)]
+    other_grades += [check.judgement for check in missed if not (_is_total(check) or check.is_on_metric)]
     totals = filter(_is_total, missed)
     return [check for check in totals if find_worst([check.judgement, *other_grades]) in other_grades]
 
@@ -184,7 +184,7 @@ def _replace_limits(
     site_checks: Sequence[Check], limits: Mapping[LimitedQuantity, float], fwhm_arcsec: float | None
 ) -> list[Check]:
     """Return the checks with the limits of a request in place of the site's."""
-    checks = {LimitedQuantity(check.requirement): check for check in site_checks}
+    checks = {check.requirement: check for check in site_checks}
 
     # If a request sets its own limit on a quantity that missed the site's, that loss is declared as acceptable.
     total = checks.pop(LimitedQuantity.EFFECTIVE_TIME, None)
@@ -243,6 +243,6 @@ def add_cause_start_time(
     if begin is None or previous is None or not (verdict.judgement.is_miss and previous.judgement.is_miss):
         return verdict
     since = previous.since or previous_begin
-    if since is None or verdict.main_cause is None or verdict.main_cause != previous.main_cause:
+    if since is None or verdict.main_cause is None or verdict.main_cause_title != previous.main_cause_title:
         return verdict
     return verdict.model_copy(update={"since": since, "reason": verdict.reason + describe_since(since)})

@@ -5,6 +5,7 @@ import re
 from collections.abc import Sequence
 
 MAX_NAMES_SHOWN = 3
+MAX_DECIMALS = 20
 
 _NUMBERED_AMPLIFIER = re.compile(r"(?P<detector>\S+) (?P<prefix>\D*)(?P<number>\d+)")
 
@@ -19,6 +20,21 @@ def format_size(value: float, unit: str, *, further_digits: int = 0) -> str:
     """
     decimals = 0 if value >= 9.95 else 1 if value >= 2.995 else 2
     return f"{value:.{decimals + further_digits}f}{unit if unit == '″' else f' {unit}'}"
+
+
+def count_decimals(value: float | None, limit: float, usual: int) -> int:
+    """Return the number of decimals that show a limit exactly, and that tell a value from it.
+
+    Examples
+    --------
+    >>> count_decimals(591.26, 500.0, 0), count_decimals(500.04, 500.0, 0), count_decimals(None, 2.5e-6, 3)
+    (0, 2, 7)
+    """
+    for decimals in range(usual, MAX_DECIMALS):
+        looks_equal = value is not None and value != limit and round(value, decimals) == limit
+        if round(limit, decimals) == limit and not looks_equal:
+            return decimals
+    return MAX_DECIMALS
 
 
 def format_mag(value: float) -> str:

@@ -12,10 +12,10 @@ from payloads.verdict.features.inputs import DetectorLike, SummaryLike
 from payloads.verdict.features.models import Features
 from payloads.verdict.features.spectrum import extract_spectrum_features
 from payloads.verdict.header_claims import doubt_stale_card, judge_experiment, judge_test_without_stars
-from payloads.verdict.limits import check_limits, list_unmeasured
+from payloads.verdict.limits import check_limits, find_nearest_limits, list_unmeasured
 from payloads.verdict.precedence import diagnose
 from payloads.verdict.requirements import Requirements, load_requirements
-from payloads.verdict.sentences import describe_cause
+from payloads.verdict.sentences import describe_cause, describe_site_cause
 from payloads.verdict.signals import Signals
 from payloads.verdict.verdict import NotMeasured, UnmeasuredCode, Verdict
 from rapid.definitions.camera.models import Camera
@@ -62,18 +62,29 @@ JUDGES = {
 }
 
 
-def judge_features(features: Features, history: ExposureHistory, requirements: Requirements | None = None) -> Verdict:
-    """Return the verdict on an exposure of the sky from its features and those of other exposures."""
+def judge_features(
+    features: Features,
+    history: ExposureHistory,
+    requirements: Requirements | None = None,
+    metrics: Mapping[str, Any] | None = None,
+) -> Verdict:
+    """Return the verdict on an exposure of the sky from its features and those of other exposures.
+
+    The exposure's ``metrics`` are needed only for the requirements that name one.
+    """
     if ungraded := judge_test_without_stars(features, history):
         return ungraded
-    signals = Signals(features, history, requirements or load_requirements())
+    signals = Signals(features, history, requirements or load_requirements(), metrics)
     checks, unmeasured = check_limits(signals), list_unmeasured(signals)
     diagnoses = diagnose(signals, checks)
     if any(diagnosis.voids_measurements for diagnosis in diagnoses):
         checks, unmeasured = [], [entry for entry in unmeasured if entry.code == UnmeasuredCode.PENDING_DETECTORS]
     unmeasured += [] if features.setup.has_pixel_scale else [NO_PIXEL_SCALE]
     causes = [describe_cause(diagnosis, features) for diagnosis in diagnoses]
-    declared = [name for name, entry in signals.requirements.items() if entry.is_declared]
+    on_metrics = find_nearest_limits(signals)
+    missed_metrics = (check for check in checks if check.is_on_metric and check.judgement.is_miss)
+    causes += [describe_site_cause(check, on_metrics[check.requirement]) for check in missed_metrics]
+    declared = [*on_metrics, *(name for name, entry in signals.requirements.items() if entry.is_declared)]
     fwhm = as_finite_float(signals.blur.fwhm)
     verdict = decide_verdict(checks, causes, fwhm_arcsec=fwhm, not_measured=unmeasured, declared=declared)
     return doubt_stale_card(verdict, features).withhold_early_advice()
@@ -131,4 +142,4 @@ def judge(
     features = chosen.extract(
         summary, camera, science_results, requirements, auxiliary=auxiliary, is_provisional=is_provisional
     )
-    return judge_features(features, ExposureHistory(), requirements)
+    return judge_features(features, ExposureHistory(), requirements, summary.info | summary.metrics)

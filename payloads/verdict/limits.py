@@ -7,14 +7,17 @@ reject, and not what one program needs. The effective exposure time combines all
 
 import math
 
-from payloads.measured import as_finite_float
+from payloads.measured import as_finite_float, find_metric
 from payloads.verdict.estimators import BAD_FWHM_RATIO, MAX_GOOD_FWHM_RATIO, MIN_BASELINE_EXPOSURES, Baseline
-from payloads.verdict.formatting import format_names
+from payloads.verdict.formatting import count_decimals, format_names
 from payloads.verdict.grades import Judgement, LimitedQuantity
+from payloads.verdict.requirements import Requirement
 from payloads.verdict.signals import BaselineQuantity, Signals
 from payloads.verdict.star_shapes import has_rings, has_trails
 from payloads.verdict.verdict import Check, NotMeasured, UnmeasuredCode
+from rapid.base.text.known_names import find_closest
 from rapid.base.text.plurals import pluralize
+from rapid.definitions.metrics import describe
 
 MAX_USABLE_MISS_FACTOR = 1.1
 """Maximum factor by which a usable exposure may miss a configured limit."""
@@ -23,13 +26,27 @@ GOOD_ELLIPTICITY, BAD_ELLIPTICITY = (0.3, 0.35), 0.5
 LEARNED_LIMIT_REASON = "No limit is set, so the exposure is compared with {count} others from this telescope."
 FEW_EXPOSURES_REASON = "No limit is set, and this telescope has only one or two other exposures to compare with."
 NO_BASELINE_REASON = "No limit is set, and this telescope has no earlier exposures yet. Only an obvious fault counts."
+MIN_TYPO_SIMILARITY = 0.85
+"""Similarity from which a measured metric is suggested in place of a missing one."""
 
 
 def measure_miss_factor(value: float, limit: float, *, is_upper: bool) -> float:
     """Return the factor by which a limit is missed. Up to 1, the requirement is met."""
-    if is_upper:
-        return value / limit
-    return limit / value if value > 0 else math.inf
+    larger, smaller = (value, limit) if is_upper else (limit, value)
+    return larger / smaller if smaller > 0 else math.inf
+
+
+def _grade(value: float | None, limit: float, bad_limit: float | None, *, is_upper: bool) -> Judgement:
+    if value is None:
+        return Judgement.CANNOT_TELL
+    sign = 1.0 if is_upper else -1.0
+    if sign * value <= sign * limit:
+        return Judgement.GOOD
+    if bad_limit is None:
+        is_usable = measure_miss_factor(value, limit, is_upper=is_upper) <= MAX_USABLE_MISS_FACTOR
+    else:
+        is_usable = sign * value <= sign * bad_limit
+    return Judgement.USABLE if is_usable else Judgement.BAD
 
 
 def make_check(
@@ -51,13 +68,6 @@ def make_check(
     >>> [make_check(LimitedQuantity.SKY, value, 8.0, "").judgement.value for value in (7.0, 8.5, 9.0, None)]
     ['good', 'usable', 'bad', 'cannot_tell']
     """
-    judgement = Judgement.CANNOT_TELL
-    if value is not None:
-        miss = measure_miss_factor(value, limit, is_upper=name.is_upper)
-        max_usable = (
-            measure_miss_factor(bad_limit, limit, is_upper=name.is_upper) if bad_limit else MAX_USABLE_MISS_FACTOR
-        )
-        judgement = Judgement.GOOD if miss <= 1.0 else Judgement.USABLE if miss <= max_usable else Judgement.BAD
     return Check(
         requirement=name.value,
         title=name.label,
@@ -65,7 +75,7 @@ def make_check(
         limit=round(limit, 4),
         is_upper=name.is_upper,
         unit=name.unit,
-        judgement=judgement,
+        judgement=_grade(value, limit, bad_limit, is_upper=name.is_upper),
         source=source,
         baseline=None if baseline is None else round(baseline, 4),
         is_learned=is_learned,
@@ -83,7 +93,40 @@ def check_limits(signals: Signals) -> list[Check]:
         _check_set_limit(signals, LimitedQuantity.USABLE, signals.field.usable_fraction),
         _check_effective_time(signals),
     )
-    return [check for check in checks if check is not None]
+    on_metrics = (_check_metric(signals, entry) for entry in find_nearest_limits(signals).values())
+    return [check for check in (*checks, *on_metrics) if check is not None]
+
+
+def find_nearest_limits(signals: Signals) -> dict[str, Requirement]:
+    """Return the requirement on each metric. Of a maximum and a minimum, it is the one that is nearer to the value."""
+
+    def measure_distance(entry: Requirement) -> float:
+        return abs((_read_number(signals, entry.require) or 0.0) - (entry.limit or 0.0))
+
+    farthest_first = sorted(signals.metric_requirements, key=measure_distance, reverse=True)
+    return {entry.require: entry for entry in farthest_first}
+
+
+def _read_number(signals: Signals, metric: str) -> float | None:
+    value = find_metric(signals.metrics, metric)
+    return float(value) if isinstance(value, bool) else as_finite_float(value)
+
+
+def _check_metric(signals: Signals, entry: Requirement) -> Check:
+    description = describe(entry.require)
+    value = _read_number(signals, entry.require)
+    limit = entry.limit or 0.0
+    return Check(
+        requirement=entry.require,
+        title=entry.title or description.title,
+        value=value,
+        limit=limit,
+        is_upper=entry.is_upper,
+        unit=description.symbol,
+        decimals=count_decimals(value, limit, description.decimals or 0),
+        judgement=_grade(value, limit, entry.bad_limit, is_upper=entry.is_upper),
+        source=entry.explanation,
+    )
 
 
 def _check_set_limit(
@@ -92,7 +135,7 @@ def _check_set_limit(
     requirement = signals.requirements.get(name)
     if requirement is None or requirement.limit is None:
         return None
-    limit, source = max(requirement.limit, min_limit), f"{requirement.reason} ({requirement.source})"
+    limit, source = max(requirement.limit, min_limit), requirement.explanation
     bad_limit = requirement.bad_limit and requirement.bad_limit * limit / requirement.limit
     return make_check(name, as_finite_float(value), limit, source, baseline=baseline, bad_limit=bad_limit)
 
@@ -183,7 +226,20 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
         unmeasured.append((UnmeasuredCode.TRANSPARENCY, "Transparency", _explain_missing_flux(signals)))
     if features.psf is not None and features.setup.monitor_arcsec is None:
         unmeasured.append(("seeing_monitor", "Seeing monitor", "neither the header nor the site's monitor has a value"))
+    for metric, entry in find_nearest_limits(signals).items():
+        if _read_number(signals, metric) is None:
+            title = entry.title or describe(metric).title
+            unmeasured.append((UnmeasuredCode.METRIC, title, _explain_missing_metric(signals, metric)))
     return [NotMeasured(code=code, what=what, why=why) for code, what, why in unmeasured]
+
+
+def _explain_missing_metric(signals: Signals, metric: str) -> str:
+    if find_metric(signals.metrics, metric) is not None:
+        return f"the metric {metric} is not a number"
+    measured = {name.removesuffix("_median") for name in signals.metrics if not name.endswith("_scatter")}
+    is_known = metric in measured or describe(metric).description
+    closest = None if is_known else find_closest(metric, measured, cutoff=MIN_TYPO_SIMILARITY)
+    return f"the metric {metric} was not measured" + (f", and may be a misspelling of {closest}" if closest else "")
 
 
 def _explain_missing_psf(signals: Signals) -> str:

@@ -32,7 +32,10 @@ class Cause(FrozenModel):
     text: str = Field(description='A sentence without its full stop: "Thin cloud: 0.1 mag extinction".')
     advice: str = Field(default="", description="The advised action; empty if there is none.")
     evidence: tuple[Evidence, ...] = Field(min_length=1)
-    variant: str = Field(default="", description="Stable name of the message within its kind, such as `rings`.")
+    variant: str = Field(
+        default="",
+        description="Stable name of the message within its kind, such as `rings`; for `site_limit`, the metric.",
+    )
     cost: float | None = Field(
         default=None,
         description="Its share of the graded loss of effective exposure time, as a fraction; None without one.",
@@ -57,8 +60,15 @@ class Cause(FrozenModel):
 
     def explains(self, requirement: str) -> bool:
         """Return whether an exposure can miss a requirement because of this cause."""
+        if self.kind is CauseKind.SITE_LIMIT:
+            return requirement == self.variant
         message = self.kind.spec.messages.get(self.variant)
         return requirement in self.kind.spec.explains or (message is not None and requirement in message.explains)
+
+    @property
+    def title(self) -> str:
+        """Its name in lists and reports."""
+        return self.text if self.kind is CauseKind.SITE_LIMIT else self.kind.spec.title
 
     @property
     def is_focus_sweep(self) -> bool:

@@ -1,22 +1,26 @@
-"""Requirements on exposures, from the packaged data file and that of a site.
+"""Requirements on exposures, from the packaged data file and that of a site. They limit a quantity, or any metric.
 
 The comments at the top of ``data/requirements.yaml`` explain how entries are chosen. Limits in the exposure's header or
 its processing request take precedence over all entries.
 """
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from fnmatch import fnmatchcase
 from functools import lru_cache
+from operator import not_
 from pathlib import Path
-from typing import Annotated, Any
+from typing import Annotated, Any, Self
 
-from pydantic import AliasChoices, Field, PrivateAttr, ValidationError, ValidationInfo, field_validator
+from pydantic import AliasChoices, Field, PrivateAttr, ValidationError, ValidationInfo, field_validator, model_validator
 
 from payloads.verdict.grades import LimitedQuantity
+from rapid.base.text.known_names import find_misspelled, suggest_names
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
+from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, ImageTypeName
 from rapid.definitions.fwhm_limit import read_fwhm_limit
+from rapid.definitions.metrics import check_metric
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError
 
@@ -29,17 +33,27 @@ OBSERVERS_REASON = "An observer has set this limit on the Night page."
 """The reason for a limit by which an observer rejects exposures. The sources of stored checks begin with it."""
 FILE_CONTEXT = "file"
 """The pydantic validation context that marks input from a file."""
+QUANTITY_NAMES = ("fwhm", *LimitedQuantity)
+MAX_METRIC_NAME = 100
+CALIBRATION_TYPES = frozenset({ImageType.BIAS, ImageType.DARK, ImageType.FLAT})
+ONE_LINE = r"^[^\x00-\x1f\x7f-\x9f]*$"
 
 
 class Requirement(FiniteFrozenModel):
     """One entry: a limit, the exposures it is for, and the reason."""
 
-    require: LimitedQuantity
-    limit: float | None = Field(gt=0, description="None for no requirement.")
+    require: LimitedQuantity | str = Field(description="One of the graded quantities, or the name of a metric.")
+    limit: float | None = Field(description="None for no requirement.")
     bad_limit: float | None = Field(
         default=None,
-        gt=0,
-        description="The value beyond which an exposure is bad; by default a tenth beyond the limit.",
+        description="The value beyond which an exposure is bad; by default a tenth beyond the limit. A metric needs it: "
+        "it is above a maximum, and below a minimum.",
+    )
+    title: str = Field(
+        default="", max_length=80, pattern=ONE_LINE, exclude_if=not_, description="For a metric: the name of the fault."
+    )
+    action: str = Field(
+        default="", max_length=300, exclude_if=not_, description="For a metric: what the observer is advised to do."
     )
     min_px: float | None = Field(
         default=None,
@@ -63,13 +77,66 @@ class Requirement(FiniteFrozenModel):
     )
     _is_packaged: bool = PrivateAttr(default=False)
 
+    @field_validator("require", mode="plain", json_schema_input_type=str)
+    @classmethod
+    def _validate_name(cls, name: object) -> LimitedQuantity | str:
+        if not isinstance(name, str) or not name.isidentifier() or len(name) > MAX_METRIC_NAME:
+            raise ValueError(f"must be the name of a quantity or a metric{suggest_names(str(name), QUANTITY_NAMES)}")
+        if name in set(LimitedQuantity):
+            return LimitedQuantity(name)
+        if quantity := find_misspelled(name, QUANTITY_NAMES, min_letters=1):
+            raise ValueError(f"no quantity {name}; did you mean {quantity}?")
+        return check_metric(name)
+
+    @field_validator("limit", "bad_limit")
+    @classmethod
+    def _validate_sign(cls, limit: float | None, info: ValidationInfo) -> float | None:
+        if isinstance(info.data.get("require"), LimitedQuantity) and limit is not None and limit <= 0:
+            raise ValueError(f"must be above 0, not {limit:g}")
+        return limit
+
     @field_validator("bad_limit")
     @classmethod
     def _validate_bad_limit(cls, bad_limit: float | None, info: ValidationInfo) -> float | None:
         name, limit = info.data.get("require"), info.data.get("limit")
-        if name is not None and bad_limit is not None and (limit is None or (bad_limit > limit) != name.is_upper):
+        if not isinstance(name, LimitedQuantity) or bad_limit is None:
+            return bad_limit
+        if limit is None or (bad_limit > limit) != name.is_upper:
             raise ValueError(f"must be {'above' if name.is_upper else 'below'} the limit")
         return bad_limit
+
+    @model_validator(mode="after")
+    def _validate_keys(self) -> Self:
+        if not self.is_on_metric:
+            if self.title or self.action:
+                raise ValueError(f"`title` and `action` are for metrics; those of {self.require} follow from its cause")
+        elif self.limit is not None and self.bad_limit in {None, self.limit}:
+            raise ValueError(
+                f"{self.require} is none of {', '.join(QUANTITY_NAMES)}. As a metric, it needs a `bad_limit`: "
+                "above `limit` for a maximum, or below it for a minimum"
+            )
+        elif self.min_px or self.moon_margin:
+            raise ValueError("`min_px` and `moon_margin` do not apply to a metric")
+        elif not CALIBRATION_TYPES.isdisjoint(self.image_types):
+            raise ValueError("requirements apply to exposures of the sky; calibrations have the setting `thresholds`")
+        return self
+
+    @property
+    def is_on_metric(self) -> bool:
+        """Whether it limits a metric, and not one of the graded quantities."""
+        return not isinstance(self.require, LimitedQuantity)
+
+    @property
+    def is_upper(self) -> bool:
+        """Whether its limit is a maximum."""
+        if isinstance(self.require, LimitedQuantity):
+            return self.require.is_upper
+        return (self.bad_limit or 0.0) > (self.limit or 0.0)
+
+    @property
+    def explanation(self) -> str:
+        """The reason for the limit, with its source."""
+        return f"{self.reason} ({self.source})"
 
     @property
     def is_declared(self) -> bool:
@@ -81,7 +148,7 @@ class Requirement(FiniteFrozenModel):
     def _validate_limit(cls, limit: float | None, info: ValidationInfo) -> float | None:
         # Only files are checked. A stored verdict may have a limit that is no longer allowed, and must remain readable.
         name = info.data.get("require") if info.context == FILE_CONTEXT else None
-        return limit if limit is None or name is None else name.check_limit(limit)
+        return name.check_limit(limit) if limit is not None and isinstance(name, LimitedQuantity) else limit
 
     def applies_to(self, purpose: "RequirementContext") -> bool:
         """Return whether the requirement applies to an exposure."""
@@ -175,21 +242,15 @@ class Requirements(FiniteFrozenModel):
     def select(
         self, purpose: RequirementContext, *, exposure_limits: Mapping[str, Any] | None = None
     ) -> dict[LimitedQuantity, Requirement]:
-        """Return the entries for an exposure, including those that remove a requirement.
+        """Return the entries on the graded quantities for an exposure, including those that remove a requirement.
 
         Parameters
         ----------
         exposure_limits
             Limits from the exposure's header or request, by name. Unknown names and impossible limits are ignored.
         """
-        best: dict[LimitedQuantity, tuple[Any, Requirement]] = {}
-        for index, entry in enumerate(self.requirements):
-            if not entry.applies_to(purpose):
-                continue
-            rank = entry.rank(index)
-            if entry.require not in best or rank > best[entry.require][0]:
-                best[entry.require] = (rank, entry)
-        chosen = {name: entry.for_pixel_size(purpose.pixel_arcsec) for name, (_, entry) in best.items()}
+        entries = _select_best((entry for entry in self.requirements if not entry.is_on_metric), purpose)
+        chosen = {LimitedQuantity(entry.require): entry.for_pixel_size(purpose.pixel_arcsec) for entry in entries}
         for name, limit in (exposure_limits or {}).items():
             if name in set(LimitedQuantity) and _is_valid_limit(LimitedQuantity(name), limit):
                 chosen[LimitedQuantity(name)] = Requirement(
@@ -200,6 +261,26 @@ class Requirements(FiniteFrozenModel):
                     cameras=(purpose.camera,),
                 )
         return chosen
+
+    def select_on_metrics(self, purpose: RequirementContext) -> list[Requirement]:
+        """Return the limits on metrics for an exposure. A metric can have a maximum and a minimum."""
+        on_metrics = [entry for entry in self.requirements if entry.is_on_metric]
+        maxima = (entry for entry in on_metrics if entry.limit is None or entry.is_upper)
+        minima = (entry for entry in on_metrics if entry.limit is None or not entry.is_upper)
+        chosen = _select_best(maxima, purpose) + _select_best(minima, purpose)
+        return [entry for entry in chosen if entry.limit is not None]
+
+
+def _select_best(entries: Iterable[Requirement], purpose: RequirementContext) -> list[Requirement]:
+    """Return the entry with the highest precedence for each quantity or metric, among those that apply."""
+    best: dict[str, tuple[Any, Requirement]] = {}
+    for index, entry in enumerate(entries):
+        if not entry.applies_to(purpose):
+            continue
+        rank = entry.rank(index)
+        if entry.require not in best or rank > best[entry.require][0]:
+            best[entry.require] = (rank, entry)
+    return [entry for _, entry in best.values()]
 
 
 def _is_valid_limit(name: LimitedQuantity, limit: object) -> bool:

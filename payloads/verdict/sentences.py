@@ -8,9 +8,11 @@ from payloads.verdict.features.models import Features
 from payloads.verdict.formatting import format_mag, format_names, format_percent, format_ratio, format_size
 from payloads.verdict.grades import LimitedQuantity
 from payloads.verdict.limits import FEW_EXPOSURES_REASON
-from payloads.verdict.models import Cause, Evidence
+from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.precedence import Diagnosis
+from payloads.verdict.requirements import Requirement
 from payloads.verdict.verdict import Check
+from rapid.definitions.metrics import describe
 
 FORMATS: dict[str, Callable[[Any], str]] = {
     "mag": format_mag,
@@ -60,12 +62,30 @@ def describe_cause(diagnosis: Diagnosis, features: Features) -> Cause:
     )
 
 
+def describe_site_cause(check: Check, requirement: Requirement) -> Cause:
+    """Return the cause for a metric that misses its limit, in the words of the site."""
+    title = describe(check.requirement).title
+    action = " ".join(requirement.action.split())
+    return Cause(
+        kind=CauseKind.SITE_LIMIT,
+        variant=check.requirement,
+        text=requirement.title.rstrip(". ") or f"{title} is too {'high' if check.is_upper else 'low'}",
+        advice=f"{action}." if action[-1:].isalnum() else action,
+        evidence=[Evidence(what=title, value=check.value, unit=check.unit)],
+    )
+
+
 def describe_miss(check: Check, fwhm: float | None, *, is_declared: bool) -> str:
     """Return the sentence that compares a measured value with its limit, or with the usual value if no limit is set.
 
     ``fwhm`` is the delivered FWHM, which is shown in place of that at the zenith. ``is_declared`` says that a user has
     set the limit.
     """
+    if check.is_on_metric:
+        title = describe(check.requirement).title
+        measured, limit = check.format_number(check.value or 0.0), check.format_number(check.limit)
+        return f"{title} {measured} ({'your limit' if is_declared else 'limit'} {limit})."
+
     quantity, value = LimitedQuantity(check.requirement), check.value or 0.0
     is_fwhm = quantity is LimitedQuantity.IMAGE_QUALITY
     to_delivered = fwhm / value if is_fwhm and fwhm and value else 1.0

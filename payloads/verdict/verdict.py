@@ -58,6 +58,9 @@ class UnmeasuredCode(StrEnum):
     EXPERIMENT = "experiment"
     """The exposure is a test, and needs no grade."""
 
+    METRIC = "metric"
+    """A metric that the site limits. Its check has no value."""
+
 
 UNCHECKED: dict[str, str] = {UnmeasuredCode.TRANSPARENCY: "clouds", UnmeasuredCode.FOCUS: "focus"}
 """The unmeasured quantities that add a note such as "cloud not checked" to a good grade, with the name of each check."""
@@ -93,12 +96,17 @@ def recall_advice(description: str, advice: str) -> str:
 class Check(FrozenModel):
     """One measured quantity and its requirement."""
 
-    requirement: str = Field(description='Name of the requirement: "image_quality".')
+    requirement: str = Field(description='Name of the requirement, such as "image_quality", or of a metric.')
     title: str = Field(description='Name of the quantity, for display: "FWHM at the zenith".')
     value: float | None = Field(description="Measured value; None if missing.")
     limit: float
     is_upper: bool = Field(description="Whether the limit is a maximum. If not, it is a minimum.")
     unit: str = Field(default="", description="Unit of the value and the limit, for display.")
+    decimals: int | None = Field(
+        default=None,
+        exclude_if=lambda decimals: decimals is None,
+        description="For a metric: the number of decimals to show.",
+    )
     judgement: Judgement = Field(description="The grade for this requirement alone.")
     source: str = Field(default="", description="Reason for this limit, and its author.")
     baseline: float | None = Field(default=None, description="Usual value for this camera and filter; None if unknown.")
@@ -109,6 +117,18 @@ class Check(FrozenModel):
         description="For a missed effective exposure time: the fraction that remains after each kind of loss.",
     )
 
+    @property
+    def is_on_metric(self) -> bool:
+        """Whether it is a site's limit on a metric, and not on a `LimitedQuantity`."""
+        return self.requirement not in set(LimitedQuantity)
+
+    def format_number(self, number: float) -> str:
+        """Return a value or a limit with its unit."""
+        if self.decimals is None:
+            return f"{number:.3g}{self.unit}"
+        space = "" if self.unit in {"", "″", "°"} else " "
+        return f"{number:.{self.decimals}f}{space}{self.unit}".replace("-", "−")
+
 
 class NotMeasured(FrozenModel):
     """A quantity that was not measured, and the reason."""
@@ -116,6 +136,11 @@ class NotMeasured(FrozenModel):
     what: str
     why: str
     code: str = Field(default="", description="Stable name of the quantity, for programs.")
+
+    @property
+    def unchecked(self) -> str:
+        """The name of the missing check if it qualifies a good grade, such as ``clouds``; otherwise empty."""
+        return self.what if self.code == UnmeasuredCode.METRIC else UNCHECKED.get(self.code, "")
 
 
 def find_explanation(check: Check, causes: Iterable[Cause]) -> Cause | None:
@@ -164,12 +189,12 @@ class Verdict(FrozenModel):
     @property
     def unchecked(self) -> tuple[str, ...]:
         """The names of the missing checks that qualify a good grade, such as ``clouds``."""
-        return tuple(UNCHECKED[unmeasured.code] for unmeasured in self.not_measured if unmeasured.code in UNCHECKED)
+        return tuple(unmeasured.unchecked for unmeasured in self.not_measured if unmeasured.unchecked)
 
     @property
     def unchecked_notes(self) -> list[str]:
         """A sentence for each of `unchecked`, such as ``Cloud not checked.``."""
-        return [f"{describe_unchecked(name).capitalize()}." for name in self.unchecked]
+        return [f"{capitalise(describe_unchecked(name))}." for name in self.unchecked]
 
     @property
     def is_provisional(self) -> bool:
@@ -224,6 +249,11 @@ class Verdict(FrozenModel):
         """The kind of the cause in the reason; None for a good exposure or an unknown cause."""
         reported = self.causes_to_correct
         return reported[0].kind.value if reported and self.judgement is not Judgement.GOOD else None
+
+    @property
+    def main_cause_title(self) -> str:
+        """The title of `main_cause`; empty without one."""
+        return self.causes_to_correct[0].title if self.main_cause else ""
 
     @property
     def causes_to_correct(self) -> tuple[Cause, ...]:

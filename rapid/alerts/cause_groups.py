@@ -22,6 +22,8 @@ def find_group(kind: CauseKind, variant: str = "") -> str:
     >>> find_group(CauseKind.NO_STARS), find_group(CauseKind.NO_STARS, "spectrum"), find_group(CauseKind.WRONG_FIELD)
     ('transparency', 'target_lost', 'wrong_field')
     """
+    if kind is CauseKind.SITE_LIMIT and variant:
+        return f"{kind}.{variant}"  # The metrics of a site may be unrelated problems.
     message = kind.spec.messages.get(variant)
     own_group = message.alert_group if message else None
     return (own_group or kind.spec.group or kind).value

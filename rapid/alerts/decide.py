@@ -289,7 +289,9 @@ class RuleEngine:
 
 def _list_grades_by_cause(rule: AlertRule, watched: Sequence[_ExposureReadings]) -> dict[str, list[Reading]]:
     """Return the readings of each group of causes, in the order of the groups' first readings."""
-    groups = set(rule.causes) or {group for item in watched if (group := item.exposure.cause_group) is not None}
+    groups = {group for item in watched if (group := item.exposure.cause_group) is not None}
+    if rule.causes:
+        groups = {*rule.causes, *(group for group in groups if group.partition(".")[0] in rule.causes)}
     if any(item.exposure.is_provisional for item in watched):
         watched = list(_drop_provisional_in_episode(rule, watched))
     columns = {group: [item.read_grade(group) for item in watched] for group in sorted(groups)}

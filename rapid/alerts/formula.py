@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any
 
-from payloads.measured import as_finite_float
+from payloads.measured import as_finite_float, find_metric
 
 _OPERATORS: dict[type[ast.AST], Callable[..., float]] = {
     ast.Add: operator.add,
@@ -43,7 +43,7 @@ def evaluate(formula: str, values: Mapping[str, Any]) -> Any:
     >>> evaluate("abs(a - 2 * b)", {"a": 1.0, "b_median": 2.0}), evaluate("c or a", {"a": 0}), evaluate("1 / a", {"a": 0})
     (3.0, 0, None)
     """
-    return _evaluate(_parse(formula), lambda name: values.get(name, values.get(f"{name}_median")))
+    return _evaluate(_parse(formula), lambda name: find_metric(values, name))
 
 
 def _evaluate(node: ast.expr, look_up: Callable[[str], Any]) -> Any:

@@ -15,11 +15,11 @@
   message: "Cloud in {n} exposures. Exposure {exposure}: {detail}"
 
 - name: lasting_loss
-  description: It fires when eight exposures in a row are not Good because of wide or elongated stars, or a bright sky.
+  description: It fires when eight exposures in a row are not Good because of wide or elongated stars, a bright sky, or a limit of the site.
   group: exposures
   formula: verdict
   by_cause: true
-  causes: [image_quality, tracking, sky_background]
+  causes: [image_quality, tracking, sky_background, site_limit]
   when: [usable, bad]
   in_a_row: 8  # fewer occur by chance if the seeing is near its limit
   resolve_after: 3

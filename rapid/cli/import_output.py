@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from textwrap import shorten
 from typing import TYPE_CHECKING
 
-from payloads.verdict.grades import Judgement
+from payloads.verdict.grades import Judgement, LimitedQuantity
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 
@@ -22,13 +22,16 @@ MAX_LISTED = 20
 def describe_limit(entry: "Requirement", limit: float) -> str:
     """Return a line that says where Usable and Bad begin under a site's limit."""
     from payloads.verdict.limits import MAX_USABLE_MISS_FACTOR
+    from rapid.definitions.metrics import describe
 
-    quantity = entry.require
-    side, factor = ("above", MAX_USABLE_MISS_FACTOR) if quantity.is_upper else ("below", 1 / MAX_USABLE_MISS_FACTOR)
-    usable, bad = (f"{level:.3g} {quantity.unit}".strip() for level in (limit, entry.bad_limit or limit * factor))
+    name = entry.require
+    title, unit = (name.label, name.unit) if isinstance(name, LimitedQuantity) else (name, describe(name).symbol)
+    side, factor = ("above", MAX_USABLE_MISS_FACTOR) if entry.is_upper else ("below", 1 / MAX_USABLE_MISS_FACTOR)
+    bad_limit = limit * factor if entry.bad_limit is None else entry.bad_limit
+    usable, bad = (f"{level:.3g} {unit}".strip() for level in (limit, bad_limit))
     scope = ", ".join((*entry.cameras, *entry.bands, *entry.image_types, *entry.programs, *entry.targets))
-    subject = f"{quantity.label} ({scope})" if scope else quantity.label
-    hint = "" if entry.bad_limit else ", as it has no bad_limit"
+    subject = f"{title} ({scope})" if scope else title
+    hint = ", as it has no bad_limit" if entry.bad_limit is None else ""
     return one_line(f"Your limit: {subject} is Usable {side} {usable}, and Bad {side} {bad}{hint}.")
 
 

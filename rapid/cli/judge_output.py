@@ -263,10 +263,10 @@ class TableOutput(GradeOutput):
                 return
             needs_limit = not _is_explained_by_columns(verdict)
             reason = summarise_reason(verdict, with_numbers=needs_limit) or row["cause"]
-            kinds = [cause.kind for cause in verdict.causes_to_correct]
-            problem = kinds if kinds and not needs_limit else reason
+            titles = [cause.title for cause in verdict.causes_to_correct]
+            problem = titles if titles and not needs_limit else reason
             if problem == self._last_problem:
-                reason = min(reason, f"{kinds[0].spec.title}, as above." if kinds else "As above.", key=len)
+                reason = min(reason, f"{titles[0]}, as above." if titles else "As above.", key=len)
             self._last_problem = problem
             self._print_line(name, grade, numbers, reason, cut=not needs_limit)
 

@@ -4,7 +4,8 @@ from collections.abc import Mapping
 from functools import lru_cache
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
+from payloads.verdict.verdict import Cause, Judgement, LimitedQuantity, Verdict
+from rapid.definitions.metrics import describe
 from rapid.display.models import Explanation
 
 SHUTTER_EXPLANATION = Explanation(
@@ -30,17 +31,35 @@ def explain(verdict: Verdict, troubleshooting_urls: Mapping[str, str]) -> list[E
     troubleshooting_urls
         URLs of the site's troubleshooting pages, by kind of cause.
     """
+    site_limit = explanations()[CauseKind.SITE_LIMIT]
+    of_metrics = {
+        check.requirement: Explanation(
+            kind=check.requirement,
+            title=check.title,
+            meaning=describe(check.requirement).description or site_limit.meaning,
+            link=troubleshooting_urls.get(site_limit.kind, ""),
+        )
+        for check in verdict.checks
+        if check.is_on_metric
+    }
+    known = explanations() | of_metrics
+
     missed_requirements = [check.requirement for check in verdict.checks if check.judgement is not Judgement.GOOD]
-    kinds = dict.fromkeys([*(cause.kind.value for cause in verdict.causes), *missed_requirements])
-    advice_by_cause = {cause.kind.value: cause.advice for cause in verdict.causes_to_correct}
-    minor_kinds = {cause.kind.value for cause in verdict.causes} - advice_by_cause.keys()
+    cause_names = list(map(_name_cause, verdict.causes))
+    advice_by_cause = {_name_cause(cause): cause.advice for cause in verdict.causes_to_correct}
+    minor_kinds = cause_names - advice_by_cause.keys()
     return [
-        explanations()[kind].model_copy(
+        known[kind].model_copy(
             update={
-                "link": troubleshooting_urls.get(kind, ""),
+                "link": troubleshooting_urls.get(kind, known[kind].link),
                 "todo": advice_by_cause.get(kind, ""),
                 "is_minor": kind in minor_kinds,
             }
         )
-        for kind in kinds
+        for kind in dict.fromkeys(cause_names + missed_requirements)
     ]
+
+
+def _name_cause(cause: Cause) -> str:
+    """Return the name of a cause's explanation. A limit of the site is explained by its metric."""
+    return cause.variant if cause.kind is CauseKind.SITE_LIMIT else cause.kind.value

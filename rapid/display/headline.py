@@ -15,7 +15,6 @@ from pydantic import Field, model_validator
 from payloads.measured import as_finite_float
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import (
-    UNCHECKED,
     Check,
     Judgement,
     LimitedQuantity,
@@ -78,6 +77,7 @@ class Headline(FrozenModel):
     reason: str = Field(default="", description="One sentence with the reason; empty for a good exposure.")
     advice: str = Field(default="", description="The advised action in one sentence; empty if there is none.")
     cause: str | None = Field(default=None, description="Kind of the main cause, as in the verdict; null without one.")
+    cause_title: str = Field(default="", description="Title of the main cause; empty without one.")
     since: datetime | None = Field(
         default=None, description="Start of the consecutive exposures that have this cause, UTC."
     )
@@ -225,6 +225,7 @@ def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Seque
         advice=verdict.advice,
         further_advice=[cause.advice for cause in verdict.further_causes if cause.advice],
         cause=verdict.main_cause,
+        cause_title=verdict.main_cause_title,
         since=verdict.since,
         missing=list(missing_detector_notes),
         missed=[_describe_missed_requirement(check) for check in verdict.checks if check.judgement.is_miss],
@@ -246,23 +247,19 @@ def _describe_missing_checks(verdict: Verdict) -> list[str]:
     if verdict.judgement not in {Judgement.GOOD, Judgement.USABLE}:
         return []
     return [
-        f"{describe_unchecked(UNCHECKED[unmeasured.code]).capitalize()}: {unmeasured.why}."
+        f"{capitalise(describe_unchecked(unmeasured.unchecked))}: {unmeasured.why}."
         for unmeasured in verdict.not_measured
-        if unmeasured.code in UNCHECKED
-        and not any(cause.explains(unmeasured.code) for cause in verdict.causes_to_correct)
+        if unmeasured.unchecked and not any(cause.explains(unmeasured.code) for cause in verdict.causes_to_correct)
     ]
 
 
-_LIMIT_SUFFIXES = {LimitedQuantity.IMAGE_QUALITY: " at the zenith", LimitedQuantity.SKY: " a dark sky"}
+_LIMIT_SUFFIXES: dict[str, str] = {LimitedQuantity.IMAGE_QUALITY: " at the zenith", LimitedQuantity.SKY: " a dark sky"}
 """Text after a limit and its unit. The sky background's unit is a factor, as in "limit 2× a dark sky"."""
 
 
 def _describe_missed_requirement(check: Check) -> MissedRequirement:
-    limit = f"limit {check.limit:.3g}{check.unit}"
-    name = LimitedQuantity(check.requirement)
-    return MissedRequirement(
-        requirement=name.value, mark=HeadlineStatus(check.judgement.value), text=limit + _LIMIT_SUFFIXES.get(name, "")
-    )
+    text = f"limit {check.format_number(check.limit)}{_LIMIT_SUFFIXES.get(check.requirement, '')}"
+    return MissedRequirement(requirement=check.requirement, mark=HeadlineStatus(check.judgement.value), text=text)
 
 
 def make_sweep_headline(

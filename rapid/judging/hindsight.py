@@ -3,7 +3,6 @@
 The verdicts that the observers saw stay in the summaries.
 """
 
-import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cache
@@ -11,9 +10,9 @@ from pathlib import Path
 
 from pydantic import TypeAdapter, ValidationError
 
-from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.models import Camera
+from rapid.judging.metrics import convert_units, find_unit_factors
 from rapid.judging.sweeps import fit_unfinished_sweeps
 from rapid.judging.verdicts import find_camera, revise_verdicts
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
@@ -21,10 +20,6 @@ from rapid.stores.results.due import DueStore, NightKey
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore
-
-SIZE_METRICS = re.compile(r"(psf|fwhm|ee\d+|source|trail|double|displaced|best)_\w*arcsec(?!_per)")
-CHARGE_METRICS = re.compile(r"sky_(level|noise|gradient)_e")
-"""The metrics of an image of the sky that are proportional to the pixel scale, and to the gain."""
 
 
 @dataclass(frozen=True)
@@ -88,14 +83,7 @@ class Hindsight:
 
     def convert(self, exposure_id: int, metrics: dict[str, Scalar]) -> dict[str, Scalar]:
         """Return the metrics of an exposure, or of one of its detectors, for the present pixel scale and gain."""
-        if (factors := self.unit_factors.get(exposure_id)) is None:
-            return metrics
-        return metrics | {
-            name: factor * value
-            for pattern, factor in zip((SIZE_METRICS, CHARGE_METRICS), factors, strict=True)
-            for name, value in metrics.items()
-            if isinstance(value, float) and pattern.match(name)
-        }
+        return convert_units(metrics, self.unit_factors.get(exposure_id))
 
 
 NO_HINDSIGHT = Hindsight()
@@ -141,8 +129,6 @@ def judge_whole_night(
 def _find_unit_factors(
     results: ResultsStore, summaries: Sequence[ExposureSummary], camera: Camera
 ) -> dict[int, tuple[float, float]]:
-    factors = {}
-    for summary, record in FeatureStore(results.engine).get_measured(summaries):
-        setup = with_gain_of_camera(record, camera, summary.finished).setup
-        factors[summary.exposure] = find_factors(setup.units, find_present_units(setup, camera))
-    return {exposure_id: pair for exposure_id, pair in factors.items() if pair != (1.0, 1.0)}
+    measured = FeatureStore(results.engine).get_measured(summaries)
+    factors = {summary.exposure: find_unit_factors(summary, record, camera) for summary, record in measured}
+    return {exposure_id: pair for exposure_id, pair in factors.items() if pair}

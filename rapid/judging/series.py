@@ -12,8 +12,10 @@ from payloads.verdict.requirements import Requirements
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import tai_to_utc
+from rapid.judging.metrics import collect_metrics, convert_units
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.store import ResultsStore
 
 
 class SeriesJudge:
@@ -36,16 +38,24 @@ class SeriesJudge:
         read_previous: Callable[[], ExposureSummary | None] = lambda: None,
     ) -> None:
         self.store = FeatureStore(engine, requirements)
+        self._results = ResultsStore(engine)
+        self._limited_metrics = {entry.require for entry in requirements.requirements if entry.is_on_metric}
         self._requirements, self._with_hindsight, self._read_previous = requirements, with_hindsight, read_previous
         self._previous: tuple[Verdict | None, datetime | None] | None = None
 
-    def judge(self, summary: ExposureSummary, features: Features) -> Verdict | None:
-        """Return the verdict on the next exposure, which is of the sky. Nothing is stored."""
+    def judge(
+        self, summary: ExposureSummary, features: Features, unit_factors: tuple[float, float] | None = None
+    ) -> Verdict | None:
+        """Return the verdict on the next exposure, which is of the sky. Nothing is stored.
+
+        The ``unit_factors`` convert its metrics to the units of the features.
+        """
         history = self.store.history(summary, features, with_hindsight=self._with_hindsight)
-        verdict = judge_features(features, history, self._requirements)
+        metrics = convert_units(collect_metrics(summary, self._limited_metrics, self._results), unit_factors)
+        verdict = judge_features(features, history, self._requirements, metrics)
 
         if self._with_hindsight and list_warnings(verdict):
-            live = judge_features(features, self.store.history(summary, features), self._requirements)
+            live = judge_features(features, self.store.history(summary, features), self._requirements, metrics)
             verdict = drop_late_warnings(verdict, live)
         return self._follow(verdict, features.setup.begin)
 

@@ -28,6 +28,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.errors import NotFoundError, StoreError
+from rapid.judging.metrics import find_unit_factors
 from rapid.judging.series import SeriesJudge
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
@@ -101,11 +102,12 @@ def judge_summary(
         features = measure_features(summary, found, results, store, camera=camera, requirements=loaded_requirements)
     else:
         features = _complete(features, summary, store, loaded_requirements)
-    verdict = series.judge(summary, features)
+    star_focus = _read_star_focus(features)
+    verdict = series.judge(summary.model_copy(update={"metrics": summary.metrics | star_focus}), features)
     if stores_features:
         store.put(summary, features)
     if measured is not None:
-        measured.update(_read_star_focus(features))
+        measured.update(star_focus)
     return verdict
 
 
@@ -257,15 +259,17 @@ def judge_with_hindsight(
 def _judge_night(
     summaries: Sequence[ExposureSummary], series: SeriesJudge, camera: Camera | None
 ) -> Iterator[tuple[ExposureSummary, Verdict | None]]:
+    unit_factors = {}
     if camera:
         for summary, stored in series.store.get_measured(summaries):
+            unit_factors[summary.exposure] = find_unit_factors(summary, stored, camera)
             converted = convert_to_camera(with_gain_of_camera(stored, camera, summary.finished), camera)
             if converted is not stored:
                 series.store.hold(summary, converted)
     for summary in summaries:
         features, verdict = series.store.get(summary), None
         try:
-            verdict = series.judge(summary, features) if features else None
+            verdict = series.judge(summary, features, unit_factors.get(summary.exposure)) if features else None
         except StoreError:
             raise
         except Exception:  # One record with unforeseen values keeps its first verdict, and the others go on.

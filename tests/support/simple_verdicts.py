@@ -3,6 +3,7 @@
 from typing import Any
 
 from payloads.verdict.judge import judge
+from payloads.verdict.requirements import Requirements
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import DetectorState, DetectorStatus
@@ -19,7 +20,7 @@ GOOD_METRICS = {
 }
 
 
-def judge_metrics(**metrics: Any) -> Verdict:
+def judge_metrics(requirements: Requirements | None = None, **metrics: Any) -> Verdict:
     """Return the verdict on an exposure of LATISS, which has 16 million pixels, without earlier exposures."""
     metrics = GOOD_METRICS | metrics
     summary = make_summary(1, camera="LATISS").model_copy(
@@ -30,4 +31,5 @@ def judge_metrics(**metrics: Any) -> Verdict:
             "detectors": {0: DetectorStatus(state=DetectorState.FINISHED)},
         }
     )
-    return judge(summary, load_camera("LATISS"), [make_result(1, 0, camera="LATISS", metrics=metrics)])
+    results = [make_result(1, 0, camera="LATISS", metrics=metrics)]
+    return judge(summary, load_camera("LATISS"), results, requirements=requirements)

@@ -4,6 +4,8 @@ Only signals read the history. Rules and limits see nothing but the attributes o
 """
 
 import math
+from collections.abc import Mapping
+from typing import Any
 
 from payloads.verdict.baselines import BaselineQuantity, ExposureHistory
 from payloads.verdict.features.models import Features
@@ -29,7 +31,9 @@ class Signals:
     ----------
     features, setup
         Its own measurements, as far as they rest on enough light.
-    requirements, thresholds
+    metrics
+        Its metrics, which only a site's own requirements read.
+    requirements, metric_requirements, thresholds
         Those that apply to it.
     usual, sky, field, light, focus, blur, counts
         The signals, by subject.
@@ -46,13 +50,21 @@ class Signals:
         The product of the other factors.
     """
 
-    def __init__(self, features: Features, history: ExposureHistory, requirements: Requirements) -> None:
+    def __init__(
+        self,
+        features: Features,
+        history: ExposureHistory,
+        requirements: Requirements,
+        metrics: Mapping[str, Any] | None = None,
+    ) -> None:
         night = Night(features, history)
         self.features = night.features
         self.setup = features.setup
+        self.metrics = metrics or {}
 
         purpose = RequirementContext(**{name: getattr(self.setup, name) for name in RequirementContext.model_fields})
         self.requirements = requirements.select(purpose, exposure_limits=self.setup.limits)
+        self.metric_requirements = requirements.select_on_metrics(purpose)
         self.thresholds = requirements.thresholds
         on_fwhm = self.requirements.get(LimitedQuantity.IMAGE_QUALITY)
 

@@ -1,6 +1,5 @@
 """Describe a camera to the pages: its layout, its metrics and its goals."""
 
-from payloads.night.totals import format_cause
 from payloads.verdict.models import CauseKind
 from payloads.verdict.requirements import load_requirements
 from rapid.definitions.camera.models import Camera
@@ -36,7 +35,7 @@ def camera_view(camera: Camera, settings: DisplaySettings) -> CameraView:
         columns=get_default_columns(),
         tiles=make_dashboard_tiles(_list_default_tolerances(camera) | dict(settings.tolerances)),
         goals=_read_goals(camera, settings),
-        cause_titles={kind.value: format_cause(kind.value) for kind in CauseKind},
+        cause_titles={kind.value: kind.spec.title for kind in CauseKind},
         has_hexapod=camera.has_hexapod,
         focuser_step_mm=focuser.unit_mm if focuser and focuser.unit == "step" else None,
         image_viewer=settings.image_viewer,

@@ -62,13 +62,14 @@ def _describe_verdict(verdict: Verdict, earlier: Sequence[ExposureSummary]) -> I
         yield from (f"  {evidence.what}: {_format_evidence(evidence)}" for evidence in cause.evidence)
     for check in verdict.checks:
         if check.judgement.is_miss:
-            limit = f"{'at most' if check.is_upper else 'at least'} {check.limit:.3g} {check.unit}".strip()
-            yield f"Missed limit: {check.title} {check.value:.3g} ({limit})"
+            style = ".3g" if check.decimals is None else f".{check.decimals}f"
+            limit = f"{'at most' if check.is_upper else 'at least'} {check.limit:{style}} {check.unit}".strip()
+            yield f"Missed limit: {check.title} {check.value:{style}} ({limit})"
 
 
 def _has_fault(summary: ExposureSummary, cause: Cause) -> bool:
     return summary.verdict is not None and any(
-        other.kind is cause.kind and set(other.components) >= set(cause.components)
+        other.title == cause.title and set(other.components) >= set(cause.components)
         for other in summary.verdict.causes_to_correct
     )
 

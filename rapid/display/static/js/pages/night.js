@@ -259,7 +259,7 @@ function cellOf(column, row) {
   const scale = scales.get(column.key);
   const style = scale && typeof value === "number" ? `background:${scale.colour(value)};color:${scale.ink(value)}` : null;
   const dim = text === DASH || (row.is_provisional && column.isMetric);
-  return el("td", { class: `${column.isNumber ? "num" : ""} ${dim ? "dim" : ""}`, "data-judgement": scale ? null : row.checks[LIMITED_BY[column.key]]?.judgement, style, title: typeof value === "number" ? String(value) : text }, text);
+  return el("td", { class: `${column.isNumber ? "num" : ""} ${dim ? "dim" : ""}`, "data-judgement": scale ? null : (row.checks[LIMITED_BY[column.key]] ?? row.checks[column.key] ?? row.checks[column.key.replace(/_median$/, "")])?.judgement, style, title: typeof value === "number" ? String(value) : text }, text);
 }
 
 // ---- columns --------------------------------------------------------------------------------------

@@ -11,6 +11,7 @@
  * @property {string[]} also
  * @property {string[]} further_advice
  * @property {?string} cause
+ * @property {string} cause_title
  * @property {?string} so_far
  * @property {boolean} is_plain
  */
@@ -66,7 +67,6 @@
  * @property {string} name
  * @property {{id: number, name: string, x_mm: number, y_mm: number, width_mm: number, height_mm: number}[]} detectors
  * @property {Record<string, Tile[]>} tiles
- * @property {Record<string, string>} cause_titles
  * @property {Record<string, {value: number, source: string}>} goals
  * @property {string[]} columns
  * @property {boolean} has_hexapod

@@ -162,7 +162,7 @@ export class NightTimeline {
     const untold = this.rows.filter(({ row }) => !this.told.has(row.exposure_id));
     this.periods = [
       ...placeChapters(this.chapters, this.rows, this.isByOrder),
-      ...findFaultPeriods(untold, this.camera.cause_titles, this.isByOrder),
+      ...findFaultPeriods(untold, this.isByOrder),
     ];
     this.events = findEvents(this.rows, this.notes, this.camera.focuser_step_mm, this.camera.has_hexapod);
     const points = series.flatMap((one) => one.points);

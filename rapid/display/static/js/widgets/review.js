@@ -29,7 +29,7 @@ export const fwhmOf = (row) => firstOf(row.metrics, ["psf_fwhm_arcsec_median"]);
  * @param {ExposureRow} model
  */
 function isLike(row, model) {
-  if (model.headline.cause) return row.headline.cause === model.headline.cause;
+  if (model.headline.cause) return row.headline.cause_title === model.headline.cause_title;
   const isSameSetup = row.object_name === model.object_name && row.physical_filter === model.physical_filter;
   return isSameSetup && (fwhmOf(row) ?? 0) >= (fwhmOf(model) ?? 0);
 }

@@ -7,6 +7,7 @@ import { levelOf, limitOf } from "./verdict.js";
 
 /** Requirement of a verdict that limits a tile's number. */
 const REQUIREMENTS = { seeing: "image_quality", ellipticity: "ellipticity", transparency: "transparency", sky: "sky" };
+const isLimitOf = (tile, { requirement }) => requirement === REQUIREMENTS[tile.id] || tile.keys.some((key) => key === requirement || key === `${requirement}_median`);
 const SIGNS = { usable: "▲", bad: "✕" };
 
 /** Whether a number is within a site's own tolerance, or else within the verdict's limit; null if neither says more. */
@@ -16,7 +17,7 @@ export function stateOf(tile, value, headline) {
     const out = (tile.low !== null && value < tile.low) || (tile.high !== null && value > tile.high);
     return out ? { state: "bad", text: "✕ out of tolerance" } : { state: "ok", text: "● ok" };
   }
-  const missed = headline.missed.find((one) => one.requirement === REQUIREMENTS[tile.id]);
+  const missed = headline.missed.find((one) => isLimitOf(tile, one));
   if (missed) return { state: missed.mark, text: `${SIGNS[missed.mark]} ${isPercent(tile) ? missed.text.replace(/[\d.]+/, (limit) => shownValue(Number(limit), tile)) : missed.text}` };
   return tile.id === headline.cause && SIGNS[headline.mark] ? { state: headline.mark, text: `${SIGNS[headline.mark]} main cause` } : null;
 }
@@ -54,9 +55,9 @@ export function showTile(box, tile, row, goals) {
 
 /** The verdict's limit for a tile, with its reason. */
 async function requirementOf(tile, row, goals) {
-  if (!row?.version || !REQUIREMENTS[tile.id]) return [];
+  if (!row?.version || !(REQUIREMENTS[tile.id] || Object.keys(row.checks).some((requirement) => isLimitOf(tile, { requirement })))) return [];
   const { verdict } = await getJSON(`/api/exposures/${row.exposure_id}/verdict`);
-  const check = verdict?.checks.find((one) => one.requirement === REQUIREMENTS[tile.id]);
+  const check = verdict?.checks.find((one) => isLimitOf(tile, one));
   if (!check) return [el("div", { class: "dim" }, "No limit applies to this exposure.")];
   const goal = goals[check.requirement];
   return [el("div", {}, `${check.title}: ${limitOf(check)}`), el("div", { class: "dim" }, check.source),

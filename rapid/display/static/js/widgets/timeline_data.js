@@ -150,19 +150,18 @@ export function valueRange(points, tile) {
 /**
  * Return the periods of consecutive exposures that are not good for the same cause.
  * @param {TimedRow[]} rows
- * @param {Record<string, string>} titles By kind of cause.
  * @param {boolean} isByOrder Whether the axis shows the order of the exposures, and not their times.
  */
-export function findFaultPeriods(rows, titles, isByOrder) {
+export function findFaultPeriods(rows, isByOrder) {
   /** @type {FaultPeriod[]} */
   const periods = [];
   /** @type {?FaultPeriod} */
   let open = null;
   for (const { row, time } of rows) {
-    const { mark, cause, grade } = row.headline;
+    const { mark, cause_title: causeTitle, grade } = row.headline;
     if (mark === "good") open = null;
     if (mark !== "bad" && mark !== "usable") continue;
-    const title = titles[cause ?? ""] ?? grade;
+    const title = causeTitle || grade;
     if (!open || open.title !== title || time - open.end > MAX_GAP_MS) {
       open = { begin: time, end: time, title, isBad: false };
       periods.push(open);

@@ -61,7 +61,7 @@ function shrink(node, doesFit) {
 
 for (const part of document.querySelectorAll("#verdict, #verdict-actions")) new ResizeObserver(() => requestAnimationFrame(() => fit($("#verdict")))).observe(part);
 
-const digitsOf = (value) => (Math.abs(value) >= 100 || Number.isInteger(value) ? 0 : Math.abs(value) >= 10 ? 1 : 2);
+const digitsOf = (value) => (Math.abs(value) >= 100 || Number.isInteger(value) ? 0 : Math.abs(value) >= 10 ? 1 : Math.max(2, -Math.floor(Math.log10(Math.abs(value)))));
 /** The decimals for an error with one significant digit, or with two from 1.1 to 1.9. */
 const digitsOfError = (error) => Math.max(0, (/^1\.[1-9]/.test(error.toExponential(1)) ? 1 : 0) - Math.floor(Math.log10(error)));
 
@@ -72,11 +72,11 @@ function measured({ value, error, unit }) {
 }
 
 /** The value of a check, with its unit. */
-export const checkedValue = ({ value, unit, requirement }) => (value === null ? "not measured" : isPercent({ requirement }) ? shownValue(value, { requirement }) : `${number(value, Math.max(digitsOf(value), Math.abs(value) < 10 ? 2 : 0))}\u00a0${unit}`.trim());
+export const checkedValue = ({ value, unit, requirement, decimals = null }) => (value === null ? "not measured" : isPercent({ requirement }) ? shownValue(value, { requirement }) : `${number(value, decimals ?? Math.max(digitsOf(value), Math.abs(value) < 10 ? 2 : 0))}\u00a0${unit}`.trim());
 /** A requirement in words: "at most 1.1 ″". */
 export const limitOf = (check) => `${check.is_upper ? "at most" : "at least"} ${levelOf(check.limit, check)}`;
 /** A limit or a goal in the unit of its check. */
-export const levelOf = (level, { requirement, unit }) => shownValue(level, { requirement, unit, decimals: digitsOf(level) });
+export const levelOf = (level, { requirement, unit, decimals = null }) => shownValue(level, { requirement, unit, decimals: decimals ?? digitsOf(level) });
 const table = (rows, head) => el("table", { class: "evidence" }, head && el("tr", {}, head.map((word) => el("th", { scope: "col" }, word))), rows.map((row) => el("tr", {}, row.map((cell) => el("td", {}, cell)))));
 
 function causeOf(cause, meaning, isPast) {
@@ -104,7 +104,8 @@ export function evidence({ headline, verdict, explanations }, { row = null, isFo
     ...section("Goals, which do not affect the grade", aims, table(aims)),
     ...section("Not measured", verdict.not_measured, table(verdict.not_measured.map((one) => [one.what, one.why]))),
   ];
-  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaning.get(cause.kind)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaning.get(cause.kind), isOutdated(row)));
+  const meaningOf = (cause) => meaning.get(cause.kind === "site_limit" ? cause.variant : cause.kind);
+  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaningOf(cause)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaningOf(cause), isOutdated(row)));
   const [reported, minor] = [causes(false), causes(true)];
   return [
     ...reported,

@@ -118,3 +118,22 @@ def test_one_amplifier_is_reported_once_for_all_kinds_of_calibration(site, failu
     site.expose(BAD, image_type="bias", metrics={"verify_failures": "R22_S11 C13 NOISE, R22_S11 C13 READ_NOISE"})
     site.expose(BAD, image_type="dark", metrics={"verify_failures": failures_of_dark})
     assert len(site.list_alerts()) == n_alerts
+
+
+def miss_site_limit(metric, judgement):
+    evidence = (Evidence(what=metric, value=1.0),)
+    cause = Cause(kind=CauseKind.SITE_LIMIT, variant=metric, text=metric, advice=f"Mend {metric}.", evidence=evidence)
+    return Verdict(judgement=judgement, reason=f"{metric}.", advice=cause.advice, causes=(cause,))
+
+
+def test_each_limit_of_the_site_has_an_alert_of_its_own(site):
+    for metric in ("frost", "frost", "ghosts"):
+        site.expose(miss_site_limit(metric, Judgement.BAD))
+    problems = [alert.problem for alert in site.list_alerts() if alert.problem.rule == "bad_exposure"]
+    assert sorted(problem.subject for problem in problems) == ["site_limit.frost", "site_limit.ghosts"]
+
+
+def test_a_limit_of_the_site_that_stays_missed_is_a_lasting_loss(site):
+    for _ in range(8):
+        site.expose(miss_site_limit("frost", Judgement.USABLE))
+    assert [alert.problem.rule for alert in site.list_alerts()] == ["lasting_loss"]

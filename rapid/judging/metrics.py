@@ -1,0 +1,66 @@
+"""Collect the metrics of an exposure that a site's requirements can name, and convert them to present units."""
+
+import re
+import statistics
+from collections.abc import Callable, Iterable
+from typing import Any
+
+from payloads.measured import as_finite_float, find_metric
+from payloads.verdict.features.models import Features
+from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.metrics import split_metric_name
+from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.store import ResultsStore
+
+STATISTICS: dict[str, Callable[[list[float]], float]] = {"min": min, "max": max, "mean": statistics.fmean, "total": sum}
+"""The statistics over the detectors that a summary does not have."""
+
+SIZE_METRICS = re.compile(r"(psf|fwhm|ee\d+|source|trail|double|displaced|best)_\w*arcsec(?!_per)")
+CHARGE_METRICS = re.compile(r"sky_(level|noise|gradient)_e")
+"""The metrics of an image of the sky that are proportional to the pixel scale, and to the gain."""
+
+
+def collect_metrics(summary: ExposureSummary, names: Iterable[str], results: ResultsStore) -> dict[str, Any]:
+    """Return the header values and the metrics of a summary.
+
+    If some ``names`` are not among them, they are looked for in the exposure's other pipelines and in its detectors.
+    """
+    metrics = summary.info | summary.metrics
+    missing = [name for name in names if find_metric(metrics, name) is None]
+    if not missing:
+        return metrics
+
+    for source in (summary, *results.summaries_of_other_pipelines(summary)):
+        metrics = source.metrics | metrics
+        for name in missing:
+            base, statistic = split_metric_name(name)
+            is_available = statistic in STATISTICS and f"{base}_median" in source.metrics
+            if is_available and (values := _read_detector_values(source, base, results)):
+                metrics.setdefault(name, STATISTICS[statistic](values))
+    return metrics
+
+
+def find_unit_factors(summary: ExposureSummary, record: Features, camera: Camera) -> tuple[float, float] | None:
+    """Return the factors for an exposure's sizes and charges if the pixel scale or the gain has since been corrected."""
+    setup = with_gain_of_camera(record, camera, summary.finished).setup
+    factors = find_factors(setup.units, find_present_units(setup, camera))
+    return None if factors == (1.0, 1.0) else factors
+
+
+def convert_units(metrics: dict[str, Any], factors: tuple[float, float] | None) -> dict[str, Any]:
+    """Return the metrics of an exposure or of a detector, with the factors of `find_unit_factors` applied."""
+    if factors is None:
+        return metrics
+    return metrics | {
+        name: factor * value
+        for pattern, factor in zip((SIZE_METRICS, CHARGE_METRICS), factors, strict=True)
+        for name, value in metrics.items()
+        if isinstance(value, float) and pattern.match(name)
+    }
+
+
+def _read_detector_values(summary: ExposureSummary, name: str, results: ResultsStore) -> list[float]:
+    finished = summary.finished
+    values = (as_finite_float(row.metrics.get(name)) for row in results.results_of(summary) if row.detector in finished)
+    return [value for value in values if value is not None]
