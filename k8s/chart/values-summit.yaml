@@ -44,10 +44,10 @@ files:
     quicklook.yaml: |
       pipelines:
         - name: quicklook
+          extends: quicklook
           version: "1-monster"
           description: The quick look, with zero points and astrometry from the observatory's reference catalogue.
           steps:
-            - payload: isr
             - payload: quality
               config:
                 max_pointing_error_arcsec: 300

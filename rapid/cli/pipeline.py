@@ -44,7 +44,8 @@ def pipeline(
     print(
         f"pool {definition.pool}, time limit {definition.time_limit_s:g} s, configuration {document['config_hash'][:12]}"
     )
-    print(f"defined in {definition.source.split(':')[0]}")
+    inheritance = f", where it extends {definition.extends}" if definition.extends else ""
+    print(f"defined in {definition.source.split(':')[0]}{inheritance}")
     for rule in document["rules"]:
         print(f"  for {rule}")
     for step in steps:

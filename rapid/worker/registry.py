@@ -134,7 +134,8 @@ def check_pipelines(pipelines: PipelineRegistry, *, trusted: PipelineRegistry | 
         steps = [("steps", index, step) for index, step in enumerate(pipeline.steps)]
         steps += [("afterburner", index, step) for index, step in enumerate(pipeline.afterburner)]
         for section, index, step in steps:
-            field = f"{pipeline.source}.{section}.{index}"
+            place = step.payload if pipeline.extends else index  # The file does not list the inherited steps.
+            field = f"{pipeline.source}.{section}.{place}"
             if step.payload not in payload_names():
                 raise ConfigurationError(
                     f"{field}.payload", f"no payload named {step.payload} (known: {', '.join(payload_names())})"

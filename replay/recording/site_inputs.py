@@ -194,17 +194,21 @@ class SiteInputs:
 
     def _add_pipelines(self) -> str:
         """Return the site's pipelines and rules as one YAML document, and add the files that they name."""
-        pipelines: dict[str, Any] = {}
+        pipelines: list[Any] = []
+        complete_names = set()
         rules: list[Any] = []
         for file in _list_definitions("RAPID_PIPELINE_PATH"):
             document = read_yaml(file) or {}
             rules += document.get("rules") or []
             for pipeline in document.get("pipelines") or []:
-                pipelines.setdefault(pipeline["name"], self._replace_paths(pipeline))
+                if pipeline["name"] not in complete_names:
+                    pipelines.append(self._replace_paths(pipeline))
+                if pipeline.get("extends") != pipeline["name"]:
+                    complete_names.add(pipeline["name"])
         if not pipelines and not rules:
             return ""
 
-        complete = {"pipelines": list(pipelines.values()), "rules": rules}
+        complete = {"pipelines": pipelines, "rules": rules}
         redacted = redact_document(complete)
         if redacted != complete:
             self._not_recorded.append("the passwords and tokens in the site's pipelines")

@@ -14,7 +14,7 @@ from importlib.metadata import version
 from importlib.util import find_spec
 from typing import Annotated, Any, Literal
 
-from pydantic import Discriminator, Field, Tag, model_validator
+from pydantic import Discriminator, Field, Tag, ValidationInfo, field_validator, model_validator
 
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
@@ -53,9 +53,15 @@ class Pipeline(FrozenModel):
     """A named list of payloads."""
 
     name: str = Field(pattern=NAME, description="Name by which rules and requests choose it.")
+    extends: str | None = Field(
+        default=None,
+        exclude=True,
+        pattern=NAME,
+        description="The pipeline whose steps and settings it inherits. Every other key except `name` is then optional.",
+    )
     version: str = Field(description="Version that is stored with its results.")
     description: str = Field(description="What it does, in one sentence.")
-    steps: tuple[Step, ...] = Field(min_length=1, description="Payloads in the order in which they run.")
+    steps: tuple[Step, ...] = Field(description="Payloads in the order in which they run.")
     kind: PipelineKind | None = Field(
         default=None,
         exclude_if=lambda kind: kind is None,
@@ -89,6 +95,19 @@ class Pipeline(FrozenModel):
         default="", exclude=True, repr=False, description="The file that it was read from; set by the loader."
     )
 
+    @model_validator(mode="before")
+    @classmethod
+    def _let_extension_omit_keys(cls, fields: Any) -> Any:
+        is_extension = isinstance(fields, dict) and fields.get("extends")
+        return {"version": "", "description": "", "steps": ()} | fields if is_extension else fields
+
+    @field_validator("steps")
+    @classmethod
+    def _check_steps(cls, steps: tuple[Step, ...], info: ValidationInfo) -> tuple[Step, ...]:
+        if not steps and not info.data.get("extends"):
+            raise ValueError("must not be empty")
+        return steps
+
     @model_validator(mode="after")
     def _check_rubintv_entries(self) -> "Pipeline":
         if self.rubintv_entries and not is_wavefront_pipeline(self.name):
@@ -103,6 +122,11 @@ class Pipeline(FrozenModel):
         if duplicates:
             raise ValueError(f"afterburner: {sorted(duplicates)[0]} is one of the pipeline's steps")
         return self
+
+    @property
+    def extends_own_name(self) -> bool:
+        """Whether it adds to the pipeline of its name, which it would otherwise replace."""
+        return self.extends == self.name
 
     @property
     def job_kind(self) -> JobKind:

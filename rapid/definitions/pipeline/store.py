@@ -1,8 +1,8 @@
 """Read pipelines from YAML: those of the package, and a site's own.
 
 A site puts files into the folders of ``RAPID_PIPELINE_PATH``. An installed package may have a folder of them, too
-(`rapid.base.runtime.plugins`). A site's pipeline replaces the packaged one of the same name, and its rules come before
-the packaged rules.
+(`rapid.base.runtime.plugins`). A site's pipeline replaces or extends the packaged one of the same name, and its rules
+come before the packaged rules.
 """
 
 import os
@@ -20,6 +20,7 @@ from rapid.base.text.validation_errors import read_model
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.pipeline.extensions import resolve_pipeline
 from rapid.definitions.pipeline.models import (
     AFTERBURNER_SUFFIX,
     CALIB_BUILD_PREFIX,
@@ -96,9 +97,9 @@ def load_pipeline_registry(folders: Iterable[Path]) -> PipelineRegistry:
     ------
     ConfigurationError
         Raised, naming file and field, for anything that is not a valid definition, for a rule that
-        names an unknown pipeline, and for two definitions of a name in one folder.
+        names an unknown pipeline, and for a definition that hides another one in its own folder.
     """
-    pipelines: dict[str, Pipeline] = {}
+    definitions: dict[str, list[Pipeline]] = {}
     rules: list[Rule] = []
     for folder in folders:
         names_in_folder: set[str] = set()
@@ -114,11 +115,14 @@ def load_pipeline_registry(folders: Iterable[Path]) -> PipelineRegistry:
                     raise ConfigurationError(f"{path.name}: pipelines", f"{pipeline.name} is defined twice")
                 if suggestion := find_misspelled(pipeline.pool, POOLS):
                     raise ConfigurationError(f"{pipeline.source}.pool", f"{pipeline.pool}: did you mean {suggestion}?")
-                names_in_folder.add(pipeline.name)
-                pipelines.setdefault(pipeline.name, pipeline)
+                if not pipeline.extends_own_name:
+                    names_in_folder.add(pipeline.name)
+                definitions.setdefault(pipeline.name, []).append(pipeline)
             rules.extend(content.rules)
         for pipeline in _make_build_pipelines() if folder == PACKAGED else ():
-            pipelines.setdefault(pipeline.name, pipeline)
+            definitions.setdefault(pipeline.name, []).append(pipeline)
+
+    pipelines = {name: resolve_pipeline(of_name, definitions) for name, of_name in definitions.items()}
     for rule in rules:
         if base_pipeline_name(rule.pipeline) is not None:
             raise ConfigurationError(

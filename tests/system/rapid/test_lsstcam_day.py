@@ -35,7 +35,7 @@ class Day:
         (folder / "rapid.yaml").write_text(f"camera: LSSTCam.yaml\npipeline_path: {folder / 'pipelines'}\n")
 
         quicklook = yaml.safe_load(yaml.safe_load(SUMMIT_VALUES.read_text())["files"]["pipelines"]["quicklook.yaml"])
-        quicklook["pipelines"][0]["steps"][1]["config"]["reference_catalogue"] = str(folder / "simulated/catalogue")
+        quicklook["pipelines"][0]["steps"][0]["config"]["reference_catalogue"] = str(folder / "simulated/catalogue")
         (folder / "pipelines").mkdir()
         (folder / "pipelines/quicklook.yaml").write_text(json.dumps(quicklook))
 

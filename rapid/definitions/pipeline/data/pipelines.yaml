@@ -1,5 +1,5 @@
 # The pipelines that come with Rapid Analysis, and the images they are for.
-# A site adds its own files through RAPID_PIPELINE_PATH; a pipeline of the same name replaces the packaged one, and its rules come first.
+# A site adds its own files through RAPID_PIPELINE_PATH; a pipeline of the same name replaces or extends the packaged one, and its rules come first.
 pipelines:
   - name: assemble
     version: "1"

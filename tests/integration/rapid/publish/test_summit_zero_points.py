@@ -26,7 +26,7 @@ COLUMNS = ("zero_point", "stats_mag_lim", "eff_time", "astrom_offset_mean", "ast
 def read_summit_config(root: str) -> QualityConfig:
     """Return the configuration of the summit's quick look, for another repository."""
     files = yaml.safe_load((CHART / "values-summit.yaml").read_text())["files"]["pipelines"]
-    config = yaml.safe_load(files["quicklook.yaml"])["pipelines"][0]["steps"][1]["config"]
+    config = yaml.safe_load(files["quicklook.yaml"])["pipelines"][0]["steps"][0]["config"]
     config["reference_catalogue"]["repository"] = root
     return QualityConfig.model_validate(config)
 
