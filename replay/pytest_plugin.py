@@ -59,6 +59,9 @@ REPORT_FILE = "report.html"
 _configs: list[pytest.Config] = []
 """The running pytest sessions; a test may run another one."""
 
+_pending_notes: list[str] = []
+"""What the running test has compared and left out, until it is put into the test's report."""
+
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the option that accepts changed results."""
@@ -76,6 +79,24 @@ def pytest_configure(config: pytest.Config) -> None:
         f"{MARKER}(plan, recording, camera, exposures, payload, after, config, workers, rate, seed, settings, "
         "stall_s, strict, archive): the night that fixture rapid_night plays through the real system",
     )
+
+
+@pytest.hookimpl(tryfirst=True)
+def pytest_runtest_makereport(item: pytest.Item) -> None:
+    """Put the notes into the test's properties, which also reach the main process of pytest-xdist."""
+    item.user_properties.extend((MARKER, note) for note in _pending_notes)
+    _pending_notes.clear()
+
+
+def pytest_terminal_summary(terminalreporter: "pytest.TerminalReporter") -> None:
+    """List what the passed tests have left out."""
+    lines = []
+    for report in terminalreporter.getreports("passed"):
+        if notes := dict.fromkeys(note for name, note in report.user_properties if name == MARKER):
+            lines += [report.nodeid, *(f"  {note}" for note in notes)]
+    if lines:
+        terminalreporter.section(f"{MARKER}: what was compared, and what was left out")
+        terminalreporter.write_line("\n".join(lines))
 
 
 @dataclass
@@ -118,7 +139,7 @@ class PlayedNight:
         """
         from rapid.errors import RapidError
         from replay.checking.expected_results import accept_replay, check_replay
-        from replay.checking.report import render_html, render_text
+        from replay.checking.report import describe_scope, render_html, render_text
         from replay.recording.pictures import draw_pictures
 
         __tracebackhide__ = True
@@ -143,8 +164,7 @@ class PlayedNight:
             self.recording.pictures += draw_pictures(self.folder / "data", self.recording.manifest.camera, lacking)
             (self.folder / REPORT_FILE).write_text(render_html(report), encoding="utf-8")
             raise AssertionError(f"{render_text(report)}\n\nThe report is {self.folder / REPORT_FILE}. {advice}")
-        for note in report.notes:
-            sys.stderr.write(f"{MARKER}: {note}\n")
+        _pending_notes.extend([describe_scope(report), *report.notes])
 
     def metric(self, name: str, *, pipeline: str | None = None) -> dict[tuple[int, int], Any]:
         """Return a metric by exposure id and detector number, from the pipeline of the marker's payload if it has one.
@@ -231,6 +251,7 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
         failures = results.failures(replayed.manifest.camera, limit=1000)
     if options["strict"] and any(replayed.manifest.invariants.values()):
         pytest.fail(f"{MARKER}: the system violated invariants\n{_describe_violations(night, replayed)}", pytrace=False)
+    _pending_notes.extend(replayed.manifest.notes)
     return PlayedNight(replayed, failures, folder, pipeline, replayed.exposures)
 
 

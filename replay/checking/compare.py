@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
+from payloads.verdict.formatting import format_names
 from rapid.board.requests.models import PROMPT, RequestState
 from rapid.definitions.metrics import split_metric_name
 from rapid.errors import ConfigurationError
@@ -19,13 +20,17 @@ from rapid.stores.results.models import Scalar
 from replay.checking.compare_outcomes import compare_outcomes, compare_verdicts
 from replay.checking.compare_outputs import compare_outputs, find_skipped_exposures
 from replay.checking.findings import ISR_METRIC, VERDICT_KINDS, Finding, FindingKind, Stage, describe_change
+from replay.checking.other_choices import find_other_choices
 from replay.checking.same_requests import ComparableRuns, RequestPair, comparable_runs, pair_requests
 from replay.checking.sentences import quote_difference, texts_agree
 from replay.checking.tolerances import Tolerance, Tolerances
-from replay.checking.unrepeated import UNFINISHED_BACKLOG, Batch, Unrepeated, find_other_choices, find_unrepeated
+from replay.checking.unrepeated import UNFINISHED_BACKLOG, Batch, Unrepeated, find_unrepeated
+from replay.playing.recorded_camera import list_camera_changes
 from replay.recording.dead_letters import find_unreproduced_errors
 from replay.recording.events import RequestEvent
 from replay.recording.models import APPLIED_CALIBS, SELECTION, TRIED_CALIBS, RecordedSummary, Recording, ResultTable
+
+FIRST_VERSION_WITH_OUTPUTS = 4
 
 
 @dataclass
@@ -99,8 +104,10 @@ class CheckReport:
 
     @property
     def compares_outputs(self) -> bool:
-        """Whether what has left the system is compared too."""
-        return self.compares_outcomes and bool(self.expected.outputs and self.actual.outputs)
+        """Whether what has left the system is compared too. A stalled replay has failed without that."""
+        manifest = self.actual.manifest
+        may_lack_outputs = manifest.version < FIRST_VERSION_WITH_OUTPUTS or any(manifest.invariants.values())
+        return self.compares_outcomes and bool(self.expected.outputs and (self.actual.outputs or not may_lack_outputs))
 
     def add(self, kind: FindingKind, where: str, message: str, excess: float = 0.0, **details: Any) -> None:
         """Record a finding."""
@@ -158,6 +165,7 @@ def compare_recordings(
     if report.compares_outputs:
         report.findings += compare_outputs(expected, actual, effective_tolerances, skipped)
     report.notes += _list_omissions(report, skipped)
+    report.notes += _list_skipped_values(report, effective_tolerances)
     report.findings += _compare_incidents(expected, actual)
     _compare_latencies(report, effective_tolerances)
     report.invariants = dict(actual.manifest.invariants)
@@ -172,6 +180,9 @@ def compare_recordings(
 def _list_omissions(report: CheckReport, skipped: set[int]) -> Iterator[str]:
     """Yield what the recording lacks, and which of its values the replay has not repeated."""
     expected = report.expected
+    yield from report.actual.manifest.notes
+    if keys := list_camera_changes(expected.manifest.camera_yaml, report.actual.manifest.camera_yaml):
+        yield f"the definition of {expected.manifest.camera} differs from the recorded one in {keys}"
     if (expected.outcome is None) != (report.actual.outcome is None) and expected.manifest.incident is None:
         yield "grades, alerts, calibs and tables were not compared, because one of the recordings has only metrics"
     if report.compares_outcomes and not report.compares_outputs:
@@ -184,6 +195,8 @@ def _list_omissions(report: CheckReport, skipped: set[int]) -> Iterator[str]:
         yield f"the outputs of {_format_numbers(skipped)}, and the details of later alerts, were not compared"
     for name in expected.inputs.not_recorded if expected.inputs else ():
         yield f"the recording lacks {name}"
+    if expected.inputs and expected.inputs.has_late_input:
+        yield "the verdicts at the time were not compared, because observers have intervened since"
 
     unrepeated = report.unrepeated
     for reason in sorted(set(unrepeated.reasons.values())):
@@ -193,6 +206,26 @@ def _list_omissions(report: CheckReport, skipped: set[int]) -> Iterator[str]:
         yield f"the verdicts and fits of {_format_numbers(unrepeated.dependants)} were not compared, because the exposures on which they rest may differ"
     if unrepeated.has_other_verdicts:
         yield "the list of alerts was not compared, because it rests on those"
+
+
+def _list_skipped_values(report: CheckReport, tolerances: Tolerances) -> Iterator[str]:
+    """Yield the pipelines and metrics that the tolerances leave out, and those that the recording lacks."""
+    if tolerances.pipelines:
+        yield f"only the pipelines {', '.join(tolerances.pipelines)} were compared"
+    if not report.has_compared_metrics:
+        return
+
+    recorded = _list_metric_names(report.expected)
+    if ignored := sorted(name for name in recorded if _find_tolerance(report, tolerances, name) is None):
+        yield f"these times, notes or ignored metrics were not compared: {', '.join(ignored)}"
+    if report.compares_outputs and (new := sorted(_list_metric_names(report.actual) - recorded)):
+        yield f"these metrics or columns are new, and are compared once you accept them: {format_names(new, limit=20)}"
+
+
+def _find_tolerance(report: CheckReport, tolerances: Tolerances, metric: str) -> Tolerance | None:
+    """Return the tolerance of a metric; None if it is not compared."""
+    is_sentence = report.compares_outcomes and metric.endswith("_note")  # It may be reworded, like a verdict.
+    return None if is_sentence else tolerances.for_metric(metric)
 
 
 def _validate_tolerance_names(expected: Recording, tolerances: Tolerances) -> None:
@@ -213,10 +246,14 @@ def _validate_tolerance_names(expected: Recording, tolerances: Tolerances) -> No
 
 def _find_unused_tolerances(expected: Recording, tolerances: Tolerances) -> tuple[str, ...]:
     """Return the names in the tolerances that match no metric, perhaps because of a spelling mistake."""
-    metrics = {metric for record in expected.summaries for metric in record.metrics | record.checks}
-    metrics |= {path.rpartition("/")[2] for record in expected.results for path in record.metrics | record.details}
-    metrics |= {column.rpartition("/")[2] for table in expected.outputs for column in table.columns}
+    metrics = _list_metric_names(expected)
     return tuple(key for key in tolerances.metrics if not fnmatch.filter(metrics, key))
+
+
+def _list_metric_names(night: Recording) -> set[str]:
+    metrics = {metric for record in night.summaries for metric in record.metrics | record.checks}
+    metrics |= {path.rpartition("/")[2] for record in night.results for path in record.metrics | record.details}
+    return metrics | {column.rpartition("/")[2] for table in night.outputs for column in table.columns}
 
 
 def _select_summaries(
@@ -381,9 +418,8 @@ def _compare_values(
         part, _, metric = path.rpartition("/")
         location = f"{owner} {part}".rstrip()
         actual = replayed_metrics.get(path)
-        tolerance = tolerances.for_metric(metric)
-        is_sentence = report.compares_outcomes and metric.endswith("_note")  # It may be reworded, like a verdict.
-        if tolerance is None or is_sentence:
+        tolerance = _find_tolerance(report, tolerances, metric)
+        if tolerance is None:
             continue
         report.n_values += 1
 
@@ -435,7 +471,15 @@ def _compare_requests(report: CheckReport, tolerances: Tolerances, pairs: Iterab
     for recorded, replayed in pairs:
         ended = replayed.ended if replayed is not None else ""
         if not recorded.ended or {recorded.ended, ended} == {RequestState.EXPIRED, RequestState.WAITING}:
-            continue  # A fast replay is over before a deadline.
+            # A fast replay is over before a deadline.
+            report.notes.append(f"the end of request {recorded.request_id} was not compared, because it was still open")
+            continue
+        if recorded.ended != RequestState.DONE and any(
+            one.run == recorded.run != PROMPT for one in report.expected.results
+        ):
+            report.notes.append(
+                f"the results of request {recorded.request_id} were not compared, because it is {recorded.ended}"
+            )
         if ended != recorded.ended:
             report.add(
                 FindingKind.REQUEST, recorded.request_id, f"ended as {ended or 'nothing'} instead of {recorded.ended}"
@@ -469,7 +513,7 @@ def _rests_on_timing(
         return True
 
     # The replay has repeated these, but perhaps only after the answer.
-    repeated = select(summary.exposure for summary in report.expected.summaries if summary.not_repeatable)
+    repeated = select(summary.exposure for summary in report.expected.summaries if summary.has_raced_a_calib)
     trial = CheckReport(report.expected, report.actual)
     _compare_values(trial, tolerances, "", repeated, replayed.answer, stage=Stage.REQUESTS)
     return not trial.is_good

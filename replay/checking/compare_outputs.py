@@ -10,9 +10,9 @@ from decimal import Decimal
 from rapid.base.text.plurals import pluralize
 from rapid.stores.results.models import Scalar
 from replay.checking.findings import Finding, FindingKind, describe_change
+from replay.checking.other_choices import find_other_choices
 from replay.checking.sentences import quote_difference, texts_agree
 from replay.checking.tolerances import Tolerance, Tolerances
-from replay.checking.unrepeated import find_other_choices
 from replay.recording.models import ALERTS, SELECTION, OutputTable, Recording
 
 KIND_BY_DESTINATION = {ALERTS: FindingKind.ALERT, SELECTION: FindingKind.SELECTION}

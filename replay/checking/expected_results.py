@@ -41,7 +41,9 @@ def accept_replay(expected: Path, replayed: Recording) -> None:
     if broken or not replayed.summaries:
         raise ConfigurationError("accept", f"the replay has failed: {', '.join(broken) or 'it has no results'}")
 
-    accepted = replace(replayed, pictures=[])  # Each replay has its own, and they would fill the diff.
+    accepted = replace(
+        replayed.with_manifest(notes=[]), pictures=[]
+    )  # Each replay has its own, and they would fill the diff.
     if not expected.is_file() and not (expected / MANIFEST_FILE).is_file():
         write_recording(accepted, expected)
         return

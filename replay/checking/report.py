@@ -42,7 +42,7 @@ def render_text(report: CheckReport, *, limit: int = 14) -> str:
     """
     sections = [
         _list_differences(report, limit),
-        [_format_result_line(report), _describe_scope(report), *(f"note: {note}" for note in report.notes)],
+        [_format_result_line(report), describe_scope(report), *(f"note: {note}" for note in report.notes)],
         _list_metrics(report),
     ]
     return "\n\n".join("\n".join(lines) for lines in sections if lines)
@@ -136,7 +136,8 @@ def _format_result_line(report: CheckReport) -> str:
     return f"{pluralize(len(report.findings), 'finding')}: {counts}"
 
 
-def _describe_scope(report: CheckReport) -> str:
+def describe_scope(report: CheckReport) -> str:
+    """Return a line that says how much was compared."""
     manifest = report.expected.manifest
     exposures = {summary.exposure for summary in report.expected.summaries}
     title = f"{manifest.title}: " if manifest.title else ""
@@ -223,7 +224,7 @@ def render_html(report: CheckReport, *, title: str = "") -> str:
         title=title or f"Replay of {report.expected.manifest.title or report.expected.manifest.camera}",
         result=_format_result_line(report),
         pictures={picture.exposure: picture.jpeg for picture in (*report.expected.pictures, *report.actual.pictures)},
-        scope=_describe_scope(report),
+        scope=describe_scope(report),
         findings=_take_turns(one.findings for one in _take_turns(trace_differences(report.findings))),
         differences=_worst_first(report.differences.values()),
         latencies=[(name, then / recorded_unit_s, now / replayed_unit_s) for name, then, now in report.latencies],

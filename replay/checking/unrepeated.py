@@ -1,17 +1,17 @@
 """Find the results that the speed of the recorded system has decided, and that a replay has not repeated."""
 
-from collections.abc import Iterator, Mapping
+import math
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from rapid.board.control.models import ControlState
 from rapid.board.requests.models import PROMPT
-from rapid.definitions.exposure.models import ImageType
 from rapid.stores.results.log_schema import night_log
 from rapid.stores.results.models import DetectorState
+from replay.checking.other_choices import find_free_shedding
 from replay.checking.same_requests import ComparableRuns
-from replay.recording.events import ControlEvent, FaultEvent, RawsEvent
+from replay.recording.events import RequestEvent
 from replay.recording.input_models import NightInputs
-from replay.recording.models import RecordedSummary, Recording, drop_calib_version
+from replay.recording.models import SHED_ROWS, RecordedSummary, Recording, drop_calib_version
 
 Batch = tuple[int, str, str]
 """Exposure, name of the run, pipeline."""
@@ -44,35 +44,33 @@ class Unrepeated:
         return self.dependants | {exposure for exposure, run, _ in self.reasons if run == PROMPT}
 
 
-def is_live(night: Recording) -> bool:
-    """Return whether the results are those of a site's own system, and not of a replay, which measures its machine."""
-    return night.inputs is not None and night.manifest.loop_s is None
-
-
 def find_unrepeated(expected: Recording, actual: Recording, runs: ComparableRuns) -> Unrepeated:
-    """Return what cannot be compared. A decision that the replay has repeated excuses nothing."""
+    """Return what cannot be compared. A decision that the replay has repeated, or must repeat, excuses nothing."""
     recorded, replayed = _index(expected, runs.recorded), _index(actual, runs.replayed)
     inputs = expected.inputs or NightInputs()
     steady_calibs = {
         drop_calib_version(one.calib_id) for one in inputs.calibs if one.calib_id not in inputs.late_calibs
     }
+    free_shedding = find_free_shedding(expected, is_paced=actual.is_paced)
 
     found = Unrepeated()
     regraded = set()
     rechecked = set()
     for batch in recorded.keys() & replayed.keys():
         (then, old_calibs), (now, new_calibs) = recorded[batch], replayed[batch]
-        has_same_rows = then.control.get("row_fraction") == now.control.get("row_fraction")
-        is_repeated = has_same_rows and bool(old_calibs) and old_calibs == new_calibs
+        has_other_rows = then.control.get("row_fraction") != now.control.get("row_fraction")
         other_calibs = {
             name for ccd in old_calibs.keys() & new_calibs.keys() for name in old_calibs[ccd] ^ new_calibs[ccd]
         }
+        other_new_calibs = other_calibs - steady_calibs
 
-        if is_live(expected) and _list_backlog(then) - _list_backlog(now):
+        if expected.is_live and _list_backlog(then) - _list_backlog(now):
             found.reasons[batch] = UNFINISHED_BACKLOG
-        elif then.not_repeatable and not is_repeated:
+        elif then.not_repeatable and has_other_rows and then.exposure in free_shedding:
+            found.reasons[batch] = SHED_ROWS
+        elif then.has_raced_a_calib and (other_new_calibs or not old_calibs):
             found.reasons[batch] = then.not_repeatable
-        elif is_live(expected) and then.run != PROMPT and other_calibs - steady_calibs:
+        elif expected.is_live and then.run != PROMPT and other_new_calibs - _list_calibs_before(expected, then.run):
             found.reasons[batch] = OTHER_NEW_CALIBS
 
         if then.first_verdict != now.first_verdict:
@@ -81,7 +79,7 @@ def find_unrepeated(expected: Recording, actual: Recording, runs: ComparableRuns
             rechecked.add(then.exposure)
 
     found.dependants = _find_peers(expected, found.exposures)
-    if is_live(expected):
+    if expected.is_live:
         found.dependants |= rechecked & _find_measured_before_grades(expected)
     found.has_other_verdicts = bool(regraded & found.exposures)
     return found
@@ -95,6 +93,22 @@ def _index(night: Recording, runs: Mapping[str, str]) -> dict[Batch, tuple[Recor
         for one in night.summaries
         if one.run in runs
     }
+
+
+def _list_calibs_before(night: Recording, run: str) -> set[str]:
+    """Return the calibs that were certainly in use before the request of a run, and so cannot have raced it."""
+    requests = (event for event in night.events if isinstance(event, RequestEvent) and event.run == run)
+    request_s = min((request.at_s for request in requests), default=0.0)
+    arrivals_s = night.arrivals_s
+    finished = {
+        (one.exposure, one.run, one.pipeline)
+        for one in night.summaries
+        if one.run == PROMPT
+        and not one.has_raced_a_calib
+        and arrivals_s.get(one.exposure, math.inf) + (one.latency_s or math.inf) < request_s
+    }
+    tables = (table for table in night.results if (table.exposure, table.run, table.pipeline) in finished)
+    return {name for table in tables for names in table.read_tried_calibs().values() for name in names}
 
 
 def _list_backlog(summary: RecordedSummary) -> set[int]:
@@ -116,48 +130,3 @@ def _find_measured_before_grades(night: Recording) -> set[int]:
         peers = _find_peers(night, {entry["exposure"]})
         exposures |= {peer for peer in peers if peer > entry["exposure"] and arrivals_s.get(peer, at_s) < at_s}
     return exposures
-
-
-def find_other_choices(expected: Recording, actual: Recording) -> set[int]:
-    """Return the exposures whose CCDs were selected in another situation, which the speed of a night can explain."""
-    replayed = {(one.exposure, one.pipeline): one.control for one in actual.summaries if one.run == PROMPT}
-    patterns = dict(_list_patterns_in_force(expected))
-
-    exposures = set()
-    for summary in expected.summaries:
-        now = replayed.get((summary.exposure, summary.pipeline))
-        if summary.run != PROMPT or now is None:
-            continue
-        changed = {name for name in summary.control | now if summary.control.get(name) != now.get(name)}
-
-        has_raced_a_change = "pattern" in changed and patterns.get(summary.exposure) != summary.control.get("pattern")
-        has_raced_a_request = "guaranteed" in changed and is_live(expected)
-        has_other_phase = changed >= {"phase", "visit"}  # It follows the number of exposures that the head has seen.
-        if has_raced_a_change or has_raced_a_request or has_other_phase or "shed_to" in changed or _is_guessed(summary):
-            exposures.add(summary.exposure)
-    return exposures
-
-
-def _list_patterns_in_force(night: Recording) -> Iterator[tuple[int, str]]:
-    """Yield the pattern at each exposure's arrival, if a replay can wait for the head before each change."""
-    arrivals = [event for event in night.events if isinstance(event, RawsEvent)]
-    changes = [event for event in night.events if isinstance(event, ControlEvent) and "pattern" in event.change]
-    is_within_exposure = any(
-        0 < 1000 * (change.at_s - raws.at_s) <= max(raws.after_ms, default=0) for change in changes for raws in arrivals
-    )
-    if is_within_exposure or any(isinstance(event, FaultEvent) for event in night.events):
-        return
-
-    pattern = ControlState().pattern
-    for event in night.events:
-        if isinstance(event, ControlEvent):
-            pattern = event.change.get("pattern", pattern)
-        elif isinstance(event, RawsEvent):
-            yield event.exposure, pattern
-
-
-def _is_guessed(summary: RecordedSummary) -> bool:
-    """Return whether an earlier release has recorded CCDs as deferred that its head never defers."""
-    is_never_deferred = DetectorState.EXCLUDED in summary.not_finished or summary.image_type == ImageType.CWFS
-    is_partial = summary.control.get("pattern") != "all" or "shed_to" in summary.control
-    return "backlog" not in summary.control and is_never_deferred and is_partial

@@ -160,7 +160,7 @@ def _recorded_camera(night: "Recording") -> Iterator[None]:
         yield
         return
     from rapid.system.camera import load_and_register_camera
-    from replay.playing.system import camera_file
+    from replay.playing.recorded_camera import camera_file
 
     with tempfile.TemporaryDirectory(prefix="rapid-camera-") as folder:
         load_and_register_camera(camera_file(night, Path(folder)))
@@ -345,6 +345,8 @@ def _play_in_system(
     n_complete = sum(summary.is_complete for summary in replayed.summaries)
     print(f"{n_complete} of {len(replayed.summaries)} summaries complete")
     _print_incident(night, replayed)
+    for note in replayed.manifest.notes:
+        print(f"note: {note}")
     violations = {name: problems for name, problems in replayed.manifest.invariants.items() if problems}
     for name, problems in violations.items():
         for problem in problems:

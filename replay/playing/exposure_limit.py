@@ -18,6 +18,8 @@ class ExposureLimit:
         Maximum number of exposures that have started but not finished.
     stall_s
         Timeout of one wait [s]. After it, ``on_timeout`` is called, and the limit is no longer enforced.
+    has_failed
+        Returns whether the night has failed, so that no wait is of any use.
     """
 
     def __init__(
@@ -28,12 +30,14 @@ class ExposureLimit:
         max_open: int,
         stall_s: float,
         on_timeout: Callable[[], object],
+        has_failed: Callable[[], bool],
     ) -> None:
         self._follower = follower
         self._n_expected_raws = _count_on_time_raws(recording)
         self._max_open = max_open
         self._stall_s = stall_s
         self._on_timeout = on_timeout
+        self._has_failed = has_failed
         self._begun_exposures: list[int] = []
         self.stalled = threading.Event()
 
@@ -47,7 +51,7 @@ class ExposureLimit:
                 e for e in self._begun_exposures if len(settled.get(e, ())) < self._n_expected_raws.get(e, 0)
             ]
             self._begun_exposures = in_progress
-            return len(in_progress) < self._max_open
+            return len(in_progress) < self._max_open or self._has_failed()
 
         if not self.stalled.is_set() and not follower.wait_until(has_room, timeout_s=self._stall_s):
             self.stalled.set()

@@ -14,12 +14,13 @@ from typing import Any, Self
 from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
 from rapid.board.control.store import ControlStore
 from rapid.board.dispatch.board import JobQueue
+from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.requests.models import RequestRecord
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.camera.store import load_camera
 from rapid.definitions.duties import Duty
+from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.pipeline.store import default_pipeline_registry
-from rapid.errors import ConfigurationError, RapidError, StoreError
+from rapid.errors import ConfigurationError, RapidError, RawError, StoreError, UnreadableRawError
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
@@ -35,6 +36,7 @@ from replay.checking.invariants import (
     truncate_problems,
 )
 from replay.checking.products import PLOT_TIMEOUT_S, Interruption
+from replay.checking.request_settings import find_ignored_settings
 from replay.playing.board_events import QueueEventFollower
 from replay.playing.bucket_proxy import make_bucket_proxy
 from replay.playing.calib_builds import CalibBuilds
@@ -47,14 +49,14 @@ from replay.playing.inject_faults import FaultInjector
 from replay.playing.machine_speed import measure_benchmark_s
 from replay.playing.pacing import Pacer, list_answered_requests
 from replay.playing.player import Player, PlayProgress, Step
+from replay.playing.recorded_camera import camera_file, describe_unused_camera
 from replay.playing.recorded_decisions import OvertakenJobs, list_late_exclusions
 from replay.playing.recorded_site import check_installation, restore_site
 from replay.playing.targets import BucketTarget, DirectoryTarget, RawTarget, SystemTarget
 from replay.recording.answers import condense_answer
 from replay.recording.delivered import DeliveryLog
-from replay.recording.events import FaultEvent, NightEvent, RequestEvent
+from replay.recording.events import NightEvent, RequestEvent
 from replay.recording.file_finder import FileFinder
-from replay.recording.files import MANIFEST_FILE
 from replay.recording.incident import describe_replayed_incident
 from replay.recording.models import PLAYED, NightSystem, OutputTable, Recording
 from replay.recording.outcome import read_outcome
@@ -216,6 +218,9 @@ class ReplaySystem:
         self.supervisor.on_restart = self._record_restart
         self.builds: CalibBuilds | None = None
         self.history = JobHistory()
+        self.deliveries: DeliveryLog | None = None
+        """If it is set, the first raw that the head refuses ends all waits, unless this log has it as damaged."""
+        self.refusal = ""
         self._loop_times_s: list[float] = []
 
     def __enter__(self) -> Self:
@@ -232,9 +237,7 @@ class ReplaySystem:
             )
             self.board.load()
             self.control = ControlStore(self.board.connection, self.camera, default_pipeline_registry())
-            self.follower = QueueEventFollower(
-                self.supervisor.redis_url, self.camera.name, on_event=self.history.add_event
-            )
+            self.follower = QueueEventFollower(self.supervisor.redis_url, self.camera.name, on_event=self._note_event)
             self.follower.start()
             stack.callback(self.follower.stop)
             if self.settings.build_calibs:
@@ -307,6 +310,15 @@ class ReplaySystem:
         """Return the ends of the roles' logs."""
         logs = sorted((self.folder / "data" / "logs").glob("*.log"))
         return "\n".join(f"{path.name}: {path.read_text(errors='replace')[-n_chars:]}" for path in logs)
+
+    def _note_event(self, event: Event) -> None:
+        self.history.add_event(event)
+        if self.deliveries is None or event.kind is not EventKind.RAW_QUARANTINED:
+            return
+        uri = str(event.data["uri"])
+        if event.data["code"] != UnreadableRawError.code and not self.deliveries.was_damaged(uri):
+            self.refusal = self.refusal or f"the system has refused {extract_file_name(uri)}: {event.data['reason']}"
+            self.has_stalled = True
 
     def _record_restart(self, name: str, status: int) -> None:
         self._publisher.note_restart(name, status)
@@ -410,7 +422,6 @@ class ReplaySystem:
             self.results, self.camera.name, delivered.raws, last_raw_s=delivered.last_raw_s
         )
         state_checker = self.state_checker(delivered)
-        has_faults = any(isinstance(event, FaultEvent) for event in recording.events)
         violations = check_invariants(
             camera=self.camera.name,
             state_checker=state_checker,
@@ -418,13 +429,14 @@ class ReplaySystem:
             results=self.results,
             history=self.history,
             redis_url=self.supervisor.redis_url,
-            has_faults=has_faults,
+            has_faults=recording.has_faults,
             data_loss_window_ms=DATA_LOSS_WINDOW_MS if any(is_power_cut(event) for event in recording.events) else 0,
             plots_until_s=self._wait_for_plots(state_checker),
             requirements=self.settings.requirements,
             stall_s=0.0 if self.has_stalled else self.stall_s,
         )
         requests = system_target.get_replayed_requests() if system_target is not None else {}
+        self.problems += find_ignored_settings(requests, self.results)
         result = recording.with_manifest(
             # Use the slower of the two measurements, because other work on the machine also affects the latencies.
             loop_s=max(self._loop_times_s),
@@ -446,7 +458,7 @@ class ReplaySystem:
         result.pictures += draw_pictures(self.settings.data, self.camera.name, _find_regraded(recording, result))
         if self.has_stalled:
             return replace(result, outputs=[])
-        return result if has_faults else self._confirm_alerts(result)
+        return result if recording.has_faults else self._confirm_alerts(result)
 
     def _get_outputs(self, task: OutputsTask) -> list[OutputTable]:
         if self.has_stalled:
@@ -536,6 +548,8 @@ def replay_night(
         Raised if the folder is not empty, an input is missing, or the night's faults or pipelines are not valid.
     StoreError
         Raised if the system does not start.
+    RawError
+        Raised, with the head's reason, as soon as it refuses a raw that the night has not damaged on purpose.
     StalledError
         Raised if this process hangs. A role that hangs is reported among the invariants.
     """
@@ -548,13 +562,13 @@ def replay_night(
         check_installation(recording)
 
     folder.mkdir(parents=True, exist_ok=True)
+    notes = describe_unused_camera(recording)
     camera = camera_file(recording, folder)
     load_and_register_camera(camera)
     check_exposures(recording)
     night = apply_raw_faults(recording)
     options = (options or SystemOptions()).with_defaults_from(recording.manifest.system)
-    has_faults = any(isinstance(event, FaultEvent) for event in recording.events)
-    is_paced = not (is_load_test or has_faults or recording.manifest.incident)
+    is_paced = recording.is_paced and not is_load_test
     if is_load_test or recording.manifest.incident:
         options = replace(options, with_plots=True)  # They are a part of the load.
 
@@ -601,6 +615,7 @@ def replay_night(
             max_open=max_open or recording.manifest.system.max_open,
             stall_s=stall_s,
             on_timeout=on_timeout,
+            has_failed=lambda: system.has_stalled,
         )
         injector = FaultInjector(
             system.supervisor,
@@ -626,6 +641,7 @@ def replay_night(
             # Keep the night's speed, so that the timeouts of the last exposures also expire at that speed.
             restore_rate=False,
         )
+        system.deliveries = player.delivered
         try:
             delivered = player.run()
         finally:
@@ -636,41 +652,11 @@ def replay_night(
         with watch_progress(stall_s):
             pacer.finish()
             system.wait_until_settled(delivered, system_target, answered=answered)
+            if system.refusal:
+                raise RawError(system.refusal)
             result = system.outcome(recording, delivered, system_target=system_target)
 
         problems = [*system.problems, *player.progress.problems, *injector.problems]
         if problems:
             result = result.with_manifest(invariants=result.manifest.invariants | {PLAYED: problems})
-        return result
-
-
-def camera_file(recording: Recording, folder: Path) -> str:
-    """Return the recorded camera's name, or the path of its definition, written from the recording.
-
-    Raises
-    ------
-    ConfigurationError
-        Raised for a definition that is not valid, or is one of another camera.
-    """
-    name = recording.manifest.camera
-    if not recording.manifest.camera_yaml:
-        return name
-    path = folder / f"{name}.yaml"
-    path.write_text(recording.manifest.camera_yaml, encoding="utf-8")
-
-    # A camera that is derived from the packaged one of its name must not be registered, and so derived, twice.
-    for known_folder in filter(None, os.environ.get("RAPID_CAMERA_PATH", "").split(os.pathsep)):
-        known = Path(known_folder) / f"{name}.yaml"
-        if known.is_file() and known.read_bytes() == path.read_bytes():
-            path = known
-            break
-
-    try:
-        defined_name = load_camera(str(path)).name
-    except ConfigurationError as error:
-        raise ConfigurationError(f"{MANIFEST_FILE}: camera_yaml", error.message) from error
-    if defined_name != name:
-        raise ConfigurationError(
-            f"{MANIFEST_FILE}: camera_yaml", f"defines {defined_name}, and the recording is of {name}"
-        )
-    return str(path)
+        return result.with_manifest(notes=notes)

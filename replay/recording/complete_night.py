@@ -12,7 +12,7 @@ from rapid.head.calibs.planner import BuildPlanner
 from rapid.stores.results.store import ResultsStore
 from rapid.system.settings import RoleSettings
 from replay.recording.events import NightEvent, RequestEvent
-from replay.recording.models import PixelKind, RecordedSummary, Recording
+from replay.recording.models import SHED_ROWS, PixelKind, RecordedSummary, Recording
 from replay.recording.night_calibs import NightCalibs
 from replay.recording.outcome import read_prompt_summaries
 from replay.recording.outputs.night import publish_stored_night
@@ -108,5 +108,5 @@ def _mark_if_not_repeatable(summary: RecordedSummary, overtaken: Collection[int]
     if summary.exposure in overtaken:
         return summary.model_copy(update={"not_repeatable": "a calib was certified during the processing"})
     if summary.control.get("row_fraction", 1.0) < 1:
-        return summary.model_copy(update={"not_repeatable": "the system was overloaded, and measured only some rows"})
+        return summary.model_copy(update={"not_repeatable": SHED_ROWS})
     return summary

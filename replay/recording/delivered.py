@@ -4,6 +4,8 @@ import hashlib
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
+from rapid.definitions.exposure.detector_files import split_uri
+
 
 @dataclass(frozen=True)
 class Delivery:
@@ -35,6 +37,7 @@ class DeliveryLog:
     """All deliveries so far, by exposure and detector. The counters count the irregular deliveries of each kind."""
 
     raws: dict[int, dict[int, Delivery]] = field(default_factory=dict)
+    damaged_keys: set[str] = field(default_factory=set)
     n_duplicates: int = 0
     n_late: int = 0
     n_truncated: int = 0
@@ -48,6 +51,13 @@ class DeliveryLog:
         raws = self.raws.setdefault(exposure, {})
         self.n_duplicates += detector in raws
         raws[detector] = delivery
+        if not delivery.is_whole:
+            self.damaged_keys.add(delivery.key)
+
+    def was_damaged(self, uri: str) -> bool:
+        """Return whether a raw has ever been delivered with a deliberate damage."""
+        file = split_uri(uri)[0]
+        return any(file.endswith(key.partition("/")[2]) for key in self.damaged_keys.copy())
 
     @property
     def n_raws(self) -> int:

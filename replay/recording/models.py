@@ -4,6 +4,7 @@ import re
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from enum import StrEnum
+from operator import not_
 from pathlib import Path
 from typing import Any, Literal
 
@@ -15,7 +16,7 @@ from rapid.definitions.exposure.calib_trials import REFUSED_METRIC, CalibTrials
 from rapid.definitions.exposure.times import as_utc
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
-from replay.recording.events import NightEvent, RawsEvent
+from replay.recording.events import FaultEvent, NightEvent, RawsEvent
 from replay.recording.input_models import NightInputs
 from replay.simulated.headers import NightHeaders
 from replay.simulated.plan import PlannedExposure
@@ -147,6 +148,9 @@ class Manifest(FrozenModel):
     invariants: dict[str, list[str]] = Field(
         default_factory=dict, description="Problems by checked invariant; an empty list if it holds."
     )
+    notes: list[str] = Field(
+        default_factory=list, exclude_if=not_, description="What the replay has not put to the test."
+    )
 
 
 APPLIED_CALIBS = "applied calibs"
@@ -232,6 +236,10 @@ def _name_cause(cause: Cause) -> str:
     return f"{cause.kind.value}.{cause.variant}".rstrip(".")
 
 
+SHED_ROWS = "the system was overloaded, and measured only some rows"
+"""One value of `RecordedSummary.not_repeatable`. The other is about a calib."""
+
+
 class RecordedSummary(FrozenModel):
     """The newest summary of one exposure and pipeline."""
 
@@ -254,6 +262,11 @@ class RecordedSummary(FrozenModel):
     checks: dict[str, Scalar] = Field(default_factory=dict, description="The values that the verdict has graded.")
     not_repeatable: str = Field(default="", description="Why a replay may be unable to give these values.")
     is_outdated: bool = Field(default=False, description="Whether a job failed after it, which makes no new summary.")
+
+    @property
+    def has_raced_a_calib(self) -> bool:
+        """Whether a calib was certified while it was processed."""
+        return self.not_repeatable not in {"", SHED_ROWS}
 
 
 class NightOutcome(FrozenModel):
@@ -333,6 +346,21 @@ class Recording:
     def n_raws(self) -> int:
         """Number of raws."""
         return sum(len(event.detectors) for event in self.events if isinstance(event, RawsEvent))
+
+    @property
+    def has_faults(self) -> bool:
+        """Whether faults of the system are injected."""
+        return any(isinstance(event, FaultEvent) for event in self.events)
+
+    @property
+    def is_paced(self) -> bool:
+        """Whether a replay can wait for the system, so that its results do not depend on its speed."""
+        return not self.has_faults and self.manifest.incident is None
+
+    @property
+    def is_live(self) -> bool:
+        """Whether the results are those of a site's own system, and not of a replay, which measures its machine."""
+        return self.inputs is not None and self.manifest.loop_s is None
 
     def list_entries(self, table: str) -> list[tuple[float, dict[str, Any]]]:
         """Return the rows that observers have entered into a table, each with its time in the night [s]."""

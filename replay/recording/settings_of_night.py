@@ -20,7 +20,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError
 from replay.playing import misbehaving_payload
 from replay.playing.faults import PayloadFault, list_faults
-from replay.recording.events import FaultEvent, RawsEvent
+from replay.recording.events import RawsEvent
 from replay.recording.input_models import FOLDER_PLACEHOLDER, NightInputs
 from replay.recording.models import Recording
 
@@ -114,7 +114,7 @@ def _register_fault_payload(root: Path) -> None:
 
 def _plan_payload_faults(recording: Recording) -> list[misbehaving_payload.PlannedFault]:
     """Return the faults of payloads, each with the exposures that it concerns."""
-    if not any(isinstance(event, FaultEvent) for event in recording.events):
+    if not recording.has_faults:
         return []
     arrivals = [event for event in recording.events if isinstance(event, RawsEvent)]
     planned = []

@@ -56,14 +56,14 @@ def test_a_long_table_keeps_few_values_but_misses_no_row():
     ("fields", "words"),
     [
         ({}, "'R22_S01' instead of 'R22_S00'"),
-        ({"control": {"shed_to": "minimal"}}, "note: the selected CCDs of 1 were not compared"),
+        ({"control": {"shed_to": "minimal"}}, "'R22_S01' instead of 'R22_S00'"),
         ({"is_outdated": True}, "note: the outputs of 1"),
     ],
 )
 def test_other_ccds_are_a_difference_unless_the_speed_of_the_night_explains_them(fields, words):
     then, now = ([make_table("selection", "one", 1, {"": {"CCDs": name}})] for name in ("R22_S00", "R22_S01"))
     report = compare_recordings(make_night(then), make_night(now, **fields))
-    assert report.is_good is bool(fields)
+    assert report.is_good is ("is_outdated" in fields)
     assert words in render_text(report)
 
 
