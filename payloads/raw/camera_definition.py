@@ -127,6 +127,7 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
         *format_site_lines(files, values, instrument_preset),
         f"filters: {json.dumps(filters)}",
         f"witness_detector: {layout.detectors[len(layout.detectors) // 2].number}",
+        *(["has_one_file: true"] if len(layout.detectors) > 1 else []),
         "ccd_types:",
     ]
     pixel_comment = "size of a pixel, as binned" + (

@@ -14,6 +14,8 @@ from payloads.gaussian import MAD_TO_SIGMA
 from payloads.raw.segments import SegmentReader, Segments
 from rapid.definitions.camera.models import Amp, Detector
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
+from rapid.definitions.exposure.header_values import HeaderValues
+from rapid.definitions.exposure.readout_keys import read_readout
 from rapid.errors import ConfigurationError
 from replay.simulated.fits_writer import CardValue, raw_bytes
 
@@ -34,7 +36,8 @@ def encode_rice(structure: FitsStructure, data: bytes, detector: Detector) -> by
         if key not in {"SIMPLE", "BITPIX", "NAXIS", "EXTEND", "COMMENT", "HISTORY", ""}
         and isinstance(value, str | int | float | bool | None)
     }
-    return raw_bytes(primary, _to_standard_layout(segments, detector), detector)
+    readout = read_readout(HeaderValues(structure.images[0].header))
+    return raw_bytes(primary, _to_standard_layout(segments, detector), detector, readout=readout)
 
 
 def encode_binned(structure: FitsStructure, detector: Detector, binning: int) -> bytes:

@@ -14,12 +14,13 @@ from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_t
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.naming import make_obs_id, raw_key
 from rapid.errors import ConfigurationError
+from replay.recording.events import RawsEvent
 from replay.recording.file_finder import FileFinder
 from replay.recording.files import read_pixels
 from replay.recording.kept_pixels import read_binned, read_stamps
 from replay.recording.models import PixelKind, Recording
-from replay.simulated.fits_writer import raw_bytes
-from replay.simulated.night import expected_sensors
+from replay.simulated.fits_writer import DetectorCounts, mosaic_bytes, raw_bytes
+from replay.simulated.night import expected_sensors, mosaic_key
 from replay.simulated.plan import PlannedExposure
 from replay.simulated.render import Renderer
 from replay.simulated.truth import make_rng
@@ -121,6 +122,7 @@ class RawRegenerator:
         self._compress = compress
         self._raw_files = recording.inputs.raws if recording.inputs else {}
         self._read_file = lru_cache(maxsize=1)(FileFinder(recording).read)
+        self._get_mosaic = lru_cache(maxsize=1)(self._make_mosaic)
 
     def exposure(self, exposure_id: int) -> PlannedExposure:
         """Return the simulation parameters of an exposure.
@@ -174,8 +176,25 @@ class RawRegenerator:
         key = raw_key(self.camera.name, exposure.obs_id, detector_name)
         if not problem and not self.recording.headers.has(exposure_id, detector_name):
             raise ConfigurationError("headers.txt", f"there is no header for exposure {exposure_id}")
-        data = self._make_fits_bytes(exposure, detector, key, must_be_stored=not problem)
+
+        if mosaic := self._get_mosaic(exposure_id):
+            data, checksums = mosaic
+            key = mosaic_key(self.camera, exposure)
+            return RegeneratedRaw(key, data, sha256=checksums[detector_name], is_shared=True)
+        data = self._make_fits_bytes(exposure, detector, must_be_stored=not problem)
         return RegeneratedRaw(key, damage_raw(data, problem), is_whole=False) if problem else RegeneratedRaw(key, data)
+
+    def _make_mosaic(self, exposure_id: int) -> tuple[bytes, dict[str, str]] | None:
+        """Return the result of `mosaic_bytes`; None if each detector has a file, so that it can be late or damaged alone."""
+        if not self.camera.has_one_file or self.recording.manifest.pixels is PixelKind.RICE:
+            return None
+        events = self.recording.events
+        first, *later = (event for event in events if isinstance(event, RawsEvent) and event.exposure == exposure_id)
+        if later or first.quarantined or len(first.detectors) == 1:
+            return None
+        exposure = self.exposure(exposure_id)
+        counts = [self._make_counts(exposure, self._detector(name), must_be_stored=True) for name in first.detectors]
+        return mosaic_bytes(counts, compress=self._compress, readout=self.camera.readout)
 
     def _read_original(self, exposure_id: int, detector_name: str, problem: str) -> RegeneratedRaw:
         raws = self._raw_files[exposure_id]
@@ -193,10 +212,9 @@ class RawRegenerator:
             raise ConfigurationError("events.jsonl", f"{self.camera.name} has no detector {name}")
         return detector
 
-    def _make_fits_bytes(
-        self, exposure: PlannedExposure, detector: Detector, key: str, *, must_be_stored: bool
-    ) -> bytes:
+    def _read_stored(self, exposure: PlannedExposure, detector: Detector, *, must_be_stored: bool) -> bytes | None:
         kind = self.recording.manifest.pixels
+        key = raw_key(self.camera.name, exposure.obs_id, detector.name)
         stored_pixels = None if kind is PixelKind.SEED else read_pixels(self.recording, key)
         if (
             stored_pixels is None
@@ -206,18 +224,25 @@ class RawRegenerator:
         ):
             # Do not silently fall back to simulated pixels when the recording should have stored ones.
             raise ConfigurationError(f"pixels/{key}", f"is missing: the recording says that pixels are kept as {kind}")
-        if stored_pixels is not None and kind is PixelKind.RICE:
-            return stored_pixels
+        return stored_pixels
+
+    def _make_fits_bytes(self, exposure: PlannedExposure, detector: Detector, *, must_be_stored: bool) -> bytes:
+        is_complete = self.recording.manifest.pixels is PixelKind.RICE
+        if is_complete and (stored := self._read_stored(exposure, detector, must_be_stored=must_be_stored)):
+            return stored
+        _, keys, stack = self._make_counts(exposure, detector, must_be_stored=must_be_stored)
+        return raw_bytes(keys, stack, detector, compress=self._compress, readout=self.camera.readout)
+
+    def _make_counts(self, exposure: PlannedExposure, detector: Detector, *, must_be_stored: bool) -> DetectorCounts:
+        stored_pixels = self._read_stored(exposure, detector, must_be_stored=must_be_stored)
         if stored_pixels is None:
             stack, _ = self._renderer.render(exposure, detector)
         else:
             rng = make_rng(self._seed, exposure.exposure_id, detector.id, 5)
-            read = read_binned if kind is PixelKind.BINNED else read_stamps
+            read = read_binned if self.recording.manifest.pixels is PixelKind.BINNED else read_stamps
             stack = read(stored_pixels, detector, rng)
-        return raw_bytes(self._header(exposure, detector), stack, detector, compress=self._compress)
-
-    def _header(self, exposure: PlannedExposure, detector: Detector) -> dict[str, str | int | float | bool | None]:
-        return self.recording.headers.get_header(exposure.exposure_id, exposure.obs_id, detector.name)
+        keys = self.recording.headers.get_header(exposure.exposure_id, exposure.obs_id, detector.name)
+        return DetectorCounts(detector, keys, stack)
 
 
 def damage_raw(data: bytes, problem: str) -> bytes:

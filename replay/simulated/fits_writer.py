@@ -1,16 +1,22 @@
-"""Write raws as LSSTCam does: a primary header, one image extension (segment) per amplifier, and a table of conditions.
+"""Write raws with the layout of a camera's definition.
+
+By default it is LSSTCam's: a primary header, one image extension (segment) per amplifier, and a table of conditions.
+Amplifiers with ``sections`` share images, and a camera with ``has_one_file`` has all its detectors in one file.
 
 Files appear atomically: they are written under a temporary name and then renamed.
 """
 
-from collections.abc import Mapping
+import hashlib
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
 from rapid.base.runtime.atomic_files import replacing
 from rapid.definitions.camera.models import Amp, Detector
+from rapid.definitions.camera.readout import Readout
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
 from rapid.definitions.exposure.fits_cards import Cards as Cards
 from rapid.definitions.exposure.fits_cards import CardValue as CardValue
@@ -19,6 +25,26 @@ from rapid.definitions.exposure.fits_cards import card_text as card_text
 from rapid.definitions.exposure.fits_cards import format_cards as format_cards
 from rapid.definitions.exposure.fits_cards import header as header
 from replay.simulated.rice_encoder import BLOCK_SIZE, encode
+
+CardList = list[tuple[str, CardValue, str]]
+
+ANY_READOUT = Readout()
+
+
+class DetectorCounts(NamedTuple):
+    """What one detector has read out.
+
+    Attributes
+    ----------
+    keys
+        Keys of its primary header, after the mandatory ones.
+    stack : ndarray of shape (n_amps, raw_height, raw_width), int32, ADU
+        Segments in the order of the detector's amps.
+    """
+
+    detector: Detector
+    keys: Mapping[str, CardValue]
+    stack: NDArray[np.int32]
 
 
 def padded(data: bytes) -> bytes:
@@ -30,7 +56,7 @@ def _format_section(x0: int, x1: int, y0: int, y1: int) -> str:
     return f"[{x0}:{x1},{y0}:{y1}]"
 
 
-def _segment_cards(amp: Amp, detector: Detector, channel: int) -> list[tuple[str, CardValue, str]]:
+def _segment_cards(amp: Amp, detector: Detector) -> dict[str, CardValue]:
     data_section, trimmed = amp.data, amp.trimmed
     x0, x1 = trimmed.x0 + 1, trimmed.x1
     y0, y1 = trimmed.y0 + 1, trimmed.y1
@@ -38,23 +64,54 @@ def _segment_cards(amp: Amp, detector: Detector, channel: int) -> list[tuple[str
         x0, x1 = x1, x0
     if amp.flip_y:
         y0, y1 = y1, y0
-    return [
-        ("EXTNAME", f"Segment{amp.name[1:]}", "name of this HDU"),
-        ("DATASEC", _format_section(data_section.x0 + 1, data_section.x1, data_section.y0 + 1, data_section.y1), ""),
-        ("DETSEC", _format_section(x0, x1, y0, y1), ""),
-        ("DETSIZE", _format_section(1, detector.width, 1, detector.height), ""),
-        ("CCDSUM", "1 1", ""),
-        ("CHANNEL", channel, ""),
-        ("BUNIT", "adu", ""),
-    ]
+    return {
+        "EXTNAME": f"Segment{amp.name.removeprefix('C')}",
+        "DATASEC": _format_section(data_section.x0 + 1, data_section.x1, data_section.y0 + 1, data_section.y1),
+        "DETSEC": _format_section(x0, x1, y0, y1),
+        "DETSIZE": _format_section(1, detector.width, 1, detector.height),
+    }
 
 
-def segment_hdu(pixels: NDArray[np.int32], amp: Amp, detector: Detector, channel: int, *, compress: bool) -> bytes:
-    """Return one segment HDU, RICE_1-compressed or plain."""
+def _list_images(counts: DetectorCounts, readout: Readout) -> Iterator[tuple[NDArray[np.int32], dict[str, CardValue]]]:
+    """Yield the pixels of each of a detector's image extensions, with the cards that describe them."""
+    detector = counts.detector
+    for number in sorted({amp.hdu for amp in detector.amps}):
+        segments = [(amp, pixels) for amp, pixels in zip(detector.amps, counts.stack, strict=True) if amp.hdu == number]
+        amp, pixels = segments[0]
+        if amp.sections is None:
+            cards = _segment_cards(amp, detector)
+        else:
+            pixels = _join_segments(segments, readout)
+            cards = {"EXTNAME": f"{detector.name}_{number}"}
+            if readout.section:
+                cards["DATASEC"] = _format_section(*readout.section)
+        x_binning, y_binning = readout.binning or (1, 1)
+        yield pixels, cards | {"CCDSUM": f"{x_binning} {y_binning}", "CHANNEL": number, "BUNIT": "adu"}
+
+
+def _join_segments(segments: Sequence[tuple[Amp, NDArray[np.int32]]], readout: Readout) -> NDArray[np.int32]:
+    """Return the image that some amplifiers share. Pixels outside their sections have a bias level."""
+    placed = [(amp, amp.sections, pixels) for amp, pixels in segments if amp.sections]
+    sections = [section for _, of_amp, _ in placed for section in of_amp.all_sections]
+    width, height = np.max([readout.size or (0, 0), *((x2, y2) for _, x2, _, y2 in sections)], axis=0)
+    image = np.full((height, width), segments[0][1][-1, -1], dtype=np.int32)
+
+    for amp, of_amp, pixels in placed:
+        columns, rows = of_amp.read_out(amp.raw_width - amp.data.width, amp.raw_height - amp.data.height)
+        image[np.ix_(rows, columns)] = pixels
+    # The corner between an amplifier's two overscans may lie among the pixels of another one.
+    for amp, of_amp, pixels in placed:
+        x1, x2, y1, y2 = of_amp.data_section
+        image[y1 - 1 : y2, x1 - 1 : x2] = pixels[amp.data.slices]
+    return image
+
+
+def _image_hdu(pixels: NDArray[np.int32], keys: Mapping[str, CardValue], *, compress: bool) -> bytes:
+    """Return one image extension, RICE_1-compressed or plain."""
     ny, nx = pixels.shape
-    segment_cards = _segment_cards(amp, detector, channel)
+    segment_cards = [(key, value, "name of this HDU" if key == "EXTNAME" else "") for key, value in keys.items()]
     if not compress:
-        cards: list[tuple[str, CardValue, str]] = [
+        cards: CardList = [
             ("XTENSION", "IMAGE", ""),
             ("BITPIX", 32, ""),
             ("NAXIS", 2, ""),
@@ -100,7 +157,7 @@ def segment_hdu(pixels: NDArray[np.int32], amp: Amp, detector: Detector, channel
 def conditions_hdu(temperature_c: float) -> bytes:
     """Return the small table of electronics conditions that follows the segments."""
     row = np.array([temperature_c], dtype=">f4").tobytes()
-    cards: list[tuple[str, CardValue, str]] = [
+    cards: CardList = [
         ("XTENSION", "BINTABLE", ""),
         ("BITPIX", 8, ""),
         ("NAXIS", 2, ""),
@@ -117,30 +174,50 @@ def conditions_hdu(temperature_c: float) -> bytes:
     return header(cards) + padded(row)
 
 
-def raw_bytes(
-    primary: Mapping[str, CardValue], stack: NDArray[np.int32], detector: Detector, *, compress: bool = True
-) -> bytes:
-    """Return the bytes of a raw FITS file.
-
-    Parameters
-    ----------
-    primary
-        Keys of the primary header, after the mandatory ones.
-    stack : ndarray of shape (n_amps, raw_height, raw_width), int32, ADU
-        Segments in the order of the detector's amps.
-    """
-    cards: list[tuple[str, CardValue, str]] = [
+def _primary_hdu(keys: Mapping[str, CardValue]) -> bytes:
+    cards: CardList = [
         ("SIMPLE", True, "conforms to FITS standard"),
         ("BITPIX", 8, ""),
         ("NAXIS", 0, ""),
         ("EXTEND", True, ""),
-        *((key, value, "") for key, value in primary.items()),
+        *((key, value, "") for key, value in keys.items()),
     ]
-    hdus = [header(cards)]
-    for channel, (pixels, amp) in enumerate(zip(stack, detector.amps, strict=True), start=1):
-        hdus.append(segment_hdu(pixels, amp, detector, channel, compress=compress))
-    hdus.append(conditions_hdu(-100.0))
-    return b"".join(hdus)
+    return header(cards)
+
+
+def raw_bytes(
+    primary: Mapping[str, CardValue],
+    stack: NDArray[np.int32],
+    detector: Detector,
+    *,
+    compress: bool = True,
+    readout: Readout = ANY_READOUT,
+) -> bytes:
+    """Return the bytes of one detector's FITS file. See `DetectorCounts`; ``readout`` is the camera's default mode."""
+    images = _list_images(DetectorCounts(detector, primary, stack), readout)
+    hdus = (_image_hdu(pixels, cards, compress=compress) for pixels, cards in images)
+    return b"".join([_primary_hdu(primary), *hdus, conditions_hdu(-100.0)])
+
+
+def mosaic_bytes(
+    detectors: Sequence[DetectorCounts], *, compress: bool, readout: Readout
+) -> tuple[bytes, dict[str, str]]:
+    """Return one FITS file with several detectors, and the checksum of each one's raw by its name.
+
+    The keys in which the detectors differ go into their extensions.
+    """
+    first = detectors[0].keys
+    common = {key: value for key, value in first.items() if all(one.keys.get(key) == value for one in detectors)}
+    primary = _primary_hdu(common)
+
+    extensions = {}
+    for counts in detectors:
+        own = {key: value for key, value in counts.keys.items() if key not in common}
+        images = _list_images(counts, readout)
+        hdus = (_image_hdu(pixels, cards | own, compress=compress) for pixels, cards in images)
+        extensions[counts.detector.name] = b"".join(hdus)
+    checksums = {name: hashlib.sha256(primary + hdus).hexdigest() for name, hdus in extensions.items()}
+    return b"".join([primary, *extensions.values()]), checksums
 
 
 def write_atomically(path: Path, data: bytes) -> None:

@@ -1,7 +1,7 @@
 """Simulate a night: render planned exposures and write them like the camera."""
 
 import json
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from datetime import timedelta
 from pathlib import Path
@@ -12,11 +12,12 @@ from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.naming import raw_key
 from rapid.errors import ConfigurationError
-from replay.simulated.fits_writer import CardValue, raw_bytes, write_atomically
+from replay.simulated.fits_writer import CardValue, DetectorCounts, mosaic_bytes, raw_bytes, write_atomically
 from replay.simulated.guider_files import make_guider_file
 from replay.simulated.plan import NightPlan, PlannedExposure
 from replay.simulated.render import Renderer, StarTruth
 from replay.simulated.rubin_headers import describe_vignetting, make_rubin_cards
+from replay.simulated.site_headers import make_site_cards
 
 PLAN_FILE = "plan.json"
 """Name of the file with the night's plan, in the folder that holds the ground truth of its exposures."""
@@ -100,6 +101,7 @@ def primary_header(exposure: PlannedExposure, camera: Camera, detector: Detector
         "CCD_MANU": detector.vendor or None,
         "SIMULATE": True,
         **make_rubin_cards(exposure, camera),
+        **make_site_cards(exposure, camera, detector),
     }
 
 
@@ -110,6 +112,11 @@ def _compute_mjd(exposure: PlannedExposure) -> float:
 
 def _format_end_time(exposure: PlannedExposure, later_s: float = 0.0) -> str:
     return (exposure.begin + timedelta(seconds=exposure.exposure_time_s + later_s)).isoformat(timespec="milliseconds")
+
+
+def mosaic_key(camera: Camera, exposure: PlannedExposure) -> str:
+    """Return the key of the file that has all detectors of an exposure."""
+    return raw_key(camera.name, exposure.obs_id, "").removesuffix("_.fits") + ".fits"
 
 
 def expected_sensors(exposure: PlannedExposure, camera: Camera) -> bytes:
@@ -174,11 +181,24 @@ class NightSimulator:
         """Stop the threads."""
         self._pool.shutdown(wait=True, cancel_futures=True)
 
-    def _render(self, exposure: PlannedExposure, detector_id: int) -> tuple[int, bytes, StarTruth | None]:
-        detector = self.camera.by_id[detector_id]
+    def _render(self, exposure: PlannedExposure, detector: Detector) -> tuple[DetectorCounts, StarTruth | None]:
         stack, stars = self._renderer.render(exposure, detector)
-        header = primary_header(exposure, self.camera, detector) | self.plan.header_cards
-        return detector_id, raw_bytes(header, stack, detector, compress=self._compress), stars
+        keys = primary_header(exposure, self.camera, detector) | self.plan.header_cards
+        return DetectorCounts(detector, keys, stack), stars
+
+    def _make_file(
+        self, exposure: PlannedExposure, detectors: Sequence[Detector]
+    ) -> tuple[str, bytes, dict[int, StarTruth | None]]:
+        """Return the key and the bytes of a file with some detectors, and their stars."""
+        rendered = [self._render(exposure, detector) for detector in detectors]
+        stars = {counts.detector.id: truth for counts, truth in rendered}
+        readout = self.camera.readout
+        if len(detectors) > 1:
+            data, _ = mosaic_bytes([counts for counts, _ in rendered], compress=self._compress, readout=readout)
+            return self._place(mosaic_key(self.camera, exposure)), data, stars
+        detector, keys, stack = rendered[0][0]
+        data = raw_bytes(keys, stack, detector, compress=self._compress, readout=readout)
+        return self._make_key(exposure, detector), data, stars
 
     def raws(self, exposure: PlannedExposure) -> Iterator[tuple[str, bytes]]:
         """Yield the key and bytes of each file of an exposure: the sidecar first, then each raw."""
@@ -188,17 +208,23 @@ class NightSimulator:
         if self.plan.with_guiders and exposure.sees_sky and not exposure.defocus_mm:
             yield from self._make_guider_files(exposure)
         stars: dict[int, StarTruth | None] = {}
-        jobs = [self._pool.submit(self._render, exposure, detector_id) for detector_id in exposure.detectors]
+        jobs = [self._pool.submit(self._make_file, exposure, group) for group in self._group_by_file(exposure)]
         for job in jobs:
-            detector_id, data, truth = job.result()
-            stars[detector_id] = truth
-            yield self._make_key(exposure, self.camera.by_id[detector_id]), data
+            key, data, truth = job.result()
+            stars |= truth
+            yield key, data
         if self._truth_dir is not None:
             path = self._truth_dir / f"{exposure.obs_id}.json"
             write_atomically(path, _serialize_truth(exposure, stars, self.camera))
 
+    def _group_by_file(self, exposure: PlannedExposure) -> list[list[Detector]]:
+        detectors = [self.camera.by_id[number] for number in exposure.detectors]
+        return [detectors] if self.camera.has_one_file else [[detector] for detector in detectors]
+
     def _make_key(self, exposure: PlannedExposure, detector: Detector) -> str:
-        key = raw_key(self.camera.name, exposure.obs_id, detector.name)
+        return self._place(raw_key(self.camera.name, exposure.obs_id, detector.name))
+
+    def _place(self, key: str) -> str:
         camera_folder, *_, file_name = key.split("/")
         return f"{camera_folder}/{file_name}" if self.plan.one_folder else key
 
@@ -210,11 +236,11 @@ class NightSimulator:
 
     def take(self, exposure: PlannedExposure) -> Iterator[int]:
         """Take one exposure: yield each detector's number once its raw is delivered."""
-        detector_ids = iter(exposure.detectors)
+        groups = iter(self._group_by_file(exposure))
         for key, data in self.raws(exposure):
             self._sink(key, data)
             if not key.endswith((".json", GUIDER_SUFFIX)):
-                yield next(detector_ids)
+                yield from (detector.id for detector in next(groups))
 
 
 def read_truth(folder: Path) -> tuple[dict[int, PlannedExposure], int | None]:

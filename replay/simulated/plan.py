@@ -286,6 +286,10 @@ class NightPlan(FiniteFrozenModel):
 
     def _validate_for_camera(self, camera: Camera, detectors: tuple[int, ...], n_exposures: int) -> None:
         """Reject a plan that this camera cannot carry out."""
+        if camera.raw_format != "fits":
+            raise ConfigurationError(
+                "camera", f"the simulator writes FITS files, but {camera.name} has {camera.raw_format}"
+            )
         if self.first_seq_num + n_exposures - 1 > MAX_SEQ_NUM:
             raise ConfigurationError(
                 "blocks",

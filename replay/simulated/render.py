@@ -410,7 +410,7 @@ class Renderer:
     def get_truth(self, detector: Detector) -> DetectorTruth:
         """Return the true parameters of a CCD."""
         if detector.id not in self._truth:
-            self._truth[detector.id] = detector_truth(detector, self.seed)
+            self._truth[detector.id] = detector_truth(detector, self.seed, adc_max=self.camera.adc_max)
         return self._truth[detector.id]
 
     def render(self, exposure: PlannedExposure, detector: Detector) -> tuple[NDArray[np.int32], StarTruth | None]:

@@ -82,15 +82,16 @@ def make_rng(*seeds: int) -> np.random.Generator:
     return np.random.default_rng(np.random.SeedSequence([seed & 0xFFFFFFFFFFFF for seed in seeds]))
 
 
-def detector_truth(detector: Detector, seed: int) -> DetectorTruth:
-    """Return the truth of one CCD of a simulated camera."""
+def detector_truth(detector: Detector, seed: int, *, adc_max: int | None = None) -> DetectorTruth:
+    """Return the truth of one CCD of a simulated camera. A converter with less than 16 bits gets a lower bias level."""
+    bias_scale = adc_max / 2**18 if adc_max and adc_max < 60_000 else 1.0
     rng = make_rng(seed, detector.id, 1)
     n_amps = len(detector.amps)
     amps = tuple(
         AmpTruth(
             gain=float(amp.gain * rng.normal(1.0, 0.01)),
             read_noise=float(amp.read_noise * rng.normal(1.0, 0.03)),
-            bias_level_adu=float(rng.uniform(22_000, 28_000)),
+            bias_level_adu=bias_scale * float(rng.uniform(22_000, 28_000)),
             bias_slope_adu=float(rng.normal(0, 1.5)),
             row_slope_adu=float(rng.normal(0, 3.0)),
             saturation_e=float(amp.saturation * amp.gain),

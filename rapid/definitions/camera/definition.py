@@ -233,6 +233,7 @@ class CameraDefinition(FiniteFrozenModel):
     known_faults: tuple[KnownFault, ...] = Field(default=(), exclude_if=lambda faults: not faults)
     replace_imported_calibs: bool = Field(default=False, exclude_if=lambda replaces: not replaces)
     has_calibration_groups: bool = Field(default=False, exclude_if=lambda has_groups: not has_groups)
+    has_one_file: bool = Field(default=False, exclude_if=lambda has_one_file: not has_one_file)
     has_close_ups: bool = Field(default=False, exclude_if=lambda has_close_ups: not has_close_ups)
     apply_late_calibs: bool = Field(default=True, exclude_if=bool)
     purposes: tuple[PurposeRule, ...] = Field(default=(), exclude_if=lambda rules: not rules)
@@ -279,6 +280,8 @@ class CameraDefinition(FiniteFrozenModel):
             values = [getattr(row, attribute) for row in self.detectors]
             if len(set(values)) != len(values):
                 raise ValueError(f"two detectors have the same {attribute}")
+        if self.has_one_file and self.headers.preset == "rubin":
+            raise ValueError("has_one_file needs another preset of `headers` than rubin, which has a file for each CCD")
         ids = {row.id for row in self.detectors}
         if self.witness_detector not in ids:
             raise ValueError(f"witness_detector {self.witness_detector} is not among the detectors")

@@ -220,6 +220,11 @@ class Camera(FrozenModel):
         exclude_if=lambda replaces: not replaces,
         description="Whether a newer master that is built here replaces a calib that was imported from a Butler.",
     )
+    has_one_file: bool = Field(
+        default=False,
+        exclude_if=lambda has_one_file: not has_one_file,
+        description="Whether one file has all detectors of an exposure. Only the simulator needs to know.",
+    )
     has_close_ups: bool = Field(
         default=False,
         exclude_if=lambda has_close_ups: not has_close_ups,

@@ -82,6 +82,10 @@ def test_expected_sensors_may_be_a_list_or_a_mapping(sensors):
     assert is_expected_sensors("x/MC_O_20251115_000226_expectedSensors.json")
 
 
+def test_expected_sensors_may_have_any_name_that_a_definition_allows():
+    assert parse_expected_sensors({"expectedSensors": ["CCD_S1", "R10_S012"]}) == {"CCD_S1", "R10_S012"}
+
+
 @pytest.mark.parametrize(
     "document", [{}, [], None, {"expectedSensors": 9}, {"expectedSensors": [1]}, {"expectedSensors": ["x"]}]
 )
