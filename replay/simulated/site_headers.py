@@ -56,6 +56,7 @@ def _name_detector(camera: Camera, detector: Detector) -> dict[str, CardValue]:
     if has_rubin_headers(camera) or len(camera.detectors) == 1:
         return {}
     key = camera.headers.detector or MappedKey(keys=DETECTOR_KEYS)
-    words: list[CardValue] = [*key.values, detector.id, detector.name]
+    number = str(detector.id) if key.keys[0] == "EXTNAME" else detector.id  # FITS allows only text there.
+    words: list[CardValue] = [*key.values, number, detector.name]
     cards = ({key.keys[0]: word} for word in words)
     return next((card for card in cards if read_detector_key(card, camera) == detector), {})

@@ -225,3 +225,15 @@
   replace: "passed=not outcome.is_success"
   why: The script takes the calibrations again, or goes on with bad ones.
   nights: [troubled]
+- name: the head forgets the saved patterns
+  file: rapid/head/decide.py
+  find: named_patterns = state.patterns
+  replace: named_patterns = {}
+  why: An overloaded system enqueues every CCD at once.
+  nights: [saved_pattern]
+- name: the head drops the settings of a request
+  file: rapid/head/requests/process_exposures.py
+  find: merge_config(exclusions.config_for(pipeline), self.spec.config)
+  replace: exclusions.config_for(pipeline)
+  why: A script gets the usual results, and takes them for those of its settings.
+  nights: [saved_pattern]
