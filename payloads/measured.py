@@ -41,7 +41,23 @@ class MeasuredDetector(Protocol):
 
 
 class MeasuredExposure(Protocol):
-    """The summary of an exposure: its metadata, the metrics over its detectors, and the state of each detector."""
+    """The summary of an exposure: its metadata, the metrics over its detectors, and the state of each detector.
+
+    Attributes
+    ----------
+    camera, exposure, day_obs, seq_num, image_type
+        Which exposure it is. ``exposure`` is its id.
+    run, pipeline, version, gathered_at
+        Which of its summaries this is, and when that was made [UTC].
+    n_finished, n_expected
+        The numbers of detectors with a result, and of those that should have one.
+    info
+        The values from its header, such as ``physical_filter``, ``exposure_time_s`` and ``airmass``.
+    metrics
+        Its metrics. Those of the detectors appear as ``NAME_median`` and ``NAME_scatter``.
+    detectors
+        The ``state`` of each detector, by its number.
+    """
 
     camera: str
     exposure: int

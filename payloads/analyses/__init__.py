@@ -9,6 +9,7 @@ from datetime import datetime
 from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any, Protocol
 
+from payloads.measured import MeasuredExposure
 from rapid.base.runtime.plugins import ANALYSES, list_entry_points, load_entry
 from rapid.definitions.telemetry import SeriesName
 
@@ -17,10 +18,9 @@ if TYPE_CHECKING:  # so that the head role can list the analyses without importi
     from matplotlib.figure import Figure
     from numpy.typing import NDArray
 
-    from payloads.measured import MeasuredExposure
     from payloads.mount.metrics import AxisSamples, HexapodSamples
 
-__all__ = ["Report", "Span", "analysis_names", "load_analysis"]
+__all__ = ["MeasuredExposure", "Report", "Span", "analysis_names", "load_analysis"]
 
 BUILT_IN_ANALYSES = {
     "mount_jitter": "payloads.analyses.mount_jitter:mount_jitter",
@@ -66,7 +66,7 @@ class Span(Protocol):
     def hexapods(self, first_s: float, last_s: float) -> "Mapping[str, HexapodSamples]":
         """Return the image displacements that the hexapods caused between two times."""
 
-    def exposures(self) -> "Sequence[MeasuredExposure]":
+    def exposures(self) -> Sequence[MeasuredExposure]:
         """Return the summaries of the exposures that started in the span, oldest first."""
 
 

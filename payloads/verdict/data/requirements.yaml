@@ -16,6 +16,8 @@
 #                  the background that the moon and the airmass predict
 #   usable         minimum usable fraction of the expected focal plane
 #   effective_time minimum effective exposure time, as a fraction of that under the usual conditions
+#
+# A site's entry can also name a metric; see docs/reference/grading.md.
 requirements:
   - require: effective_time
     limit: 0.55

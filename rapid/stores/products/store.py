@@ -8,10 +8,10 @@ from urllib.parse import unquote, urlsplit
 from rapid.base.text.plain_text import strip_credentials
 from rapid.errors import ConfigurationError
 from rapid.stores.products.directory import DirectoryStore
-from rapid.stores.products.naming import StoredFile
+from rapid.stores.products.naming import StoredFile, summary_key
 from rapid.stores.products.s3 import S3Store, is_s3_uri, parse_store_url
 
-__all__ = ["ListableStore", "ProductsStore", "open_products"]
+__all__ = ["ListableStore", "ProductsStore", "open_products", "summary_key"]
 
 
 class ProductsStore(Protocol):

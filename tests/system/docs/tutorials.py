@@ -84,13 +84,14 @@ def follow_write_a_payload(user: Newcomer, take_picture: TakePicture) -> None:
         f"uv pip install --quiet --offline --no-deps --no-build-isolation --python '{sys.executable}' --target '{packages}' .\n"
         f"export PYTHONPATH='{packages}'${{PYTHONPATH:+:$PYTHONPATH}}"
     )
-    pipeline, process, show = shell_blocks(page)
+    pipeline, process, describe, show = shell_blocks(page)
     assert "sky_brightness" in user.type(pipeline)
     assert "sky_percentile_e" in user.type(process)
+    user.type(describe)
     with user.running(show) as system:
         user.repeat(f"curl -sS {system.display}api/nights/20260614/csv || true", until="sky_percentile_e")
-        user.repeat("rapid status", until="Verdict on 2026061400016")
-        take_picture(f"{system.display}night/20260614", "payload_night")
+        user.repeat("rapid status", until=r"Verdict on 2026061400016.*Bad. Sky too bright")
+        take_picture(f"{system.display}?exposure=2026061400016", "payload_verdict")
 
 
 TUTORIALS = {

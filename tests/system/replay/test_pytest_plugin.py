@@ -76,7 +76,9 @@ def assert_one_test_passes(folder: Path) -> None:
     assert "1 passed" in result.stdout
 
 
-def test_the_five_lines_of_the_documentation_pass_as_they_stand(pytester):
+def test_the_test_of_the_tutorial_passes_as_it_stands(pytester):
+    tutorial = (ROOT / "docs/tutorials/write_a_payload.md").read_text(encoding="utf-8")
+    pytester.makefile(".yaml", requirements=tutorial.split("requirements.yaml <<END\n")[1].split("END")[0])
     pytester.makepyfile(
         skyquicklook=read_code_block("tutorials/write_a_payload.md", "# skyquicklook.py"),
         test_sky=read_code_block("tutorials/write_a_payload.md", "# test_sky.py"),
