@@ -26,7 +26,7 @@ GOOD_ELLIPTICITY, BAD_ELLIPTICITY = (0.3, 0.35), 0.5
 LEARNED_LIMIT_REASON = "No limit is set, so the exposure is compared with {count} others from this telescope."
 FEW_EXPOSURES_REASON = "No limit is set, and this telescope has only one or two other exposures to compare with."
 NO_BASELINE_REASON = "No limit is set, and this telescope has no earlier exposures yet. Only an obvious fault counts."
-MIN_TYPO_SIMILARITY = 0.85
+MIN_TYPO_SIMILARITY = 0.8
 """Similarity from which a measured metric is suggested in place of a missing one."""
 
 

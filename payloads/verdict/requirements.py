@@ -4,6 +4,7 @@ The comments at the top of ``data/requirements.yaml`` explain how entries are ch
 its processing request take precedence over all entries.
 """
 
+import re
 from collections.abc import Iterable, Mapping
 from fnmatch import fnmatchcase
 from functools import lru_cache
@@ -34,7 +35,7 @@ OBSERVERS_REASON = "An observer has set this limit on the Night page."
 FILE_CONTEXT = "file"
 """The pydantic validation context that marks input from a file."""
 QUANTITY_NAMES = ("fwhm", *LimitedQuantity)
-MAX_METRIC_NAME = 100
+METRIC_NAME = re.compile(r"[\w.+-]{1,100}")
 CALIBRATION_TYPES = frozenset({ImageType.BIAS, ImageType.DARK, ImageType.FLAT})
 ONE_LINE = r"^[^\x00-\x1f\x7f-\x9f]*$"
 
@@ -80,7 +81,7 @@ class Requirement(FiniteFrozenModel):
     @field_validator("require", mode="plain", json_schema_input_type=str)
     @classmethod
     def _validate_name(cls, name: object) -> LimitedQuantity | str:
-        if not isinstance(name, str) or not name.isidentifier() or len(name) > MAX_METRIC_NAME:
+        if not isinstance(name, str) or not METRIC_NAME.fullmatch(name):
             raise ValueError(f"must be the name of a quantity or a metric{suggest_names(str(name), QUANTITY_NAMES)}")
         if name in set(LimitedQuantity):
             return LimitedQuantity(name)

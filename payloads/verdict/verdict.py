@@ -193,8 +193,13 @@ class Verdict(FrozenModel):
 
     @property
     def unchecked_notes(self) -> list[str]:
-        """A sentence for each of `unchecked`, such as ``Cloud not checked.``."""
-        return [f"{capitalise(describe_unchecked(name))}." for name in self.unchecked]
+        """A sentence for each of `unchecked`, such as ``Cloud not checked.``. For a metric, it has the reason."""
+        notes = []
+        for entry in self.not_measured:
+            why = f": {entry.why}" if entry.code == UnmeasuredCode.METRIC else ""
+            if entry.unchecked:
+                notes.append(f"{capitalise(describe_unchecked(entry.unchecked))}{why}.")
+        return notes
 
     @property
     def is_provisional(self) -> bool:

@@ -2,19 +2,25 @@
 
 import re
 import statistics
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from payloads.measured import as_finite_float, find_metric
+from payloads.measured import find_metric
 from payloads.verdict.features.models import Features
 from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.metrics import split_metric_name
-from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
-STATISTICS: dict[str, Callable[[list[float]], float]] = {"min": min, "max": max, "mean": statistics.fmean, "total": sum}
-"""The statistics over the detectors that a summary does not have."""
+STATISTICS: dict[str, Callable[[list[float]], float]] = {
+    "median": statistics.median,
+    "mean": statistics.fmean,
+    "min": min,
+    "max": max,
+    "total": sum,
+}
+"""The statistics over the detectors that a requirement can name. A summary has only the medians of numbers."""
 
 SIZE_METRICS = re.compile(r"(psf|fwhm|ee\d+|source|trail|double|displaced|best)_\w*arcsec(?!_per)")
 CHARGE_METRICS = re.compile(r"sky_(level|noise|gradient)_e")
@@ -32,12 +38,9 @@ def collect_metrics(summary: ExposureSummary, names: Iterable[str], results: Res
         return metrics
 
     for source in (summary, *results.summaries_of_other_pipelines(summary)):
-        metrics = source.metrics | metrics
-        for name in missing:
-            base, statistic = split_metric_name(name)
-            is_available = statistic in STATISTICS and f"{base}_median" in source.metrics
-            if is_available and (values := _read_detector_values(source, base, results)):
-                metrics.setdefault(name, STATISTICS[statistic](values))
+        finished = source.finished
+        rows = [row for row in results.results_of(source) if row.detector in finished]
+        metrics = _compute_statistics(missing, rows) | source.metrics | metrics
     return metrics
 
 
@@ -60,7 +63,14 @@ def convert_units(metrics: dict[str, Any], factors: tuple[float, float] | None) 
     }
 
 
-def _read_detector_values(summary: ExposureSummary, name: str, results: ResultsStore) -> list[float]:
-    finished = summary.finished
-    values = (as_finite_float(row.metrics.get(name)) for row in results.results_of(summary) if row.detector in finished)
-    return [value for value in values if value is not None]
+def _compute_statistics(names: Iterable[str], rows: Sequence[DetectorResult]) -> dict[str, float]:
+    """Return those of some statistics for which the detectors have values. A boolean counts as 0 or 1."""
+    computed = {}
+    for name in names:
+        metric, statistic = split_metric_name(name)
+        if statistic not in STATISTICS:
+            metric, statistic = name, "median"
+        values = [value for row in rows if isinstance(value := row.metrics.get(metric), int | float)]
+        if values:
+            computed[name] = float(STATISTICS[statistic](values))
+    return computed

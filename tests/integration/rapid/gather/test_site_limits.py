@@ -36,7 +36,9 @@ def write_limits(tmp_path):
 
 def expose(results, seq_num, requirements=None, *, frost=(0.0,) * 9, pipeline="quicklook", **of_summary):
     """Store an exposure of nine CCDs with its verdict, as the gather does."""
-    metrics = {detector: GOOD_METRICS | {"frost_e": value} for detector, value in enumerate(frost)}
+    metrics = {
+        detector: GOOD_METRICS | {"frost_e": value, "is_white": value > 50} for detector, value in enumerate(frost)
+    }
     names = {"camera": CAMERA, "pipeline": pipeline}
     rows = [make_result(seq_num, detector, metrics=values, **names) for detector, values in metrics.items()]
     summary = make_summary(
@@ -66,6 +68,8 @@ def find_value(verdict, requirement):
         ("frost_e_min", 0.0),
         ("frost_e_mean", 11.0),
         ("frost_e_total", 99.0),
+        ("is_white", 0.0),
+        ("is_white_total", 1.0),
         ("n_rings", 7.0),
         ("has_ice", 1.0),
         ("airmass", 1.2),

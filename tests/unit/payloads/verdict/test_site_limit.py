@@ -101,6 +101,7 @@ def test_a_missing_value_is_never_passed_in_silence(load, metrics, why):
     assert verdict.judgement is Judgement.GOOD
     assert "Frost on the window not checked" in verdict.word
     assert f"Frost on the window not checked: {why}." in make_verdict_headline(verdict).unchecked
+    assert f"Frost on the window not checked: {why}." in verdict.unchecked_notes
     assert [check.value for check in verdict.checks if check.requirement == "frost_e"] == [None]
 
 

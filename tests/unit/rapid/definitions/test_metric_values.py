@@ -4,6 +4,7 @@ import json
 from datetime import date, timedelta
 from decimal import Decimal
 from fractions import Fraction
+from types import SimpleNamespace
 
 import astropy.units as u
 import numpy as np
@@ -12,8 +13,10 @@ from astropy.table import Column
 from astropy.time import Time
 from astropy.utils.masked import Masked
 
+from payloads.plugin import Frame
 from rapid.definitions.metric_values import convert_metrics
 from rapid.errors import PayloadError
+from rapid.worker.run import run_payloads
 
 NOT_MEASURED = [
     np.ma.masked,
@@ -76,3 +79,10 @@ def test_a_single_value_becomes_a_plain_one(name, value, expected):
 def test_any_other_value_is_refused_with_the_name_of_its_metric(name, value, reason):
     with pytest.raises(PayloadError, match=f"the metric {name} cannot be stored: .*{reason}"):
         convert_metrics({"sky_level_e": 1.0, name: value})
+
+
+def test_a_dictionary_that_a_payload_returns_is_added_to_the_metrics():
+    frame = Frame(raw=None, info=None, header={}, camera=None, detector=None, metrics={"n_stars": 3})
+    payload = SimpleNamespace(name="glow", run=lambda _frame: {"glow_e": 2.0})
+    run_payloads(frame, [payload], needs_variance=False)
+    assert frame.metrics == {"n_stars": 3, "glow_e": 2.0}

@@ -1,5 +1,6 @@
 // The night's table: live, sortable, with filters and colours, fast with a thousand rows.
 
+import { findMetricCheck } from "../shared/checks.js";
 import { tellUnknown } from "../shared/addressvalues.js";
 import { $, boot, el, elsewhere, getJSON, go, setText } from "../shared/dom.js";
 import { showSeasonIn } from "../widgets/season.js";
@@ -259,7 +260,7 @@ function cellOf(column, row) {
   const scale = scales.get(column.key);
   const style = scale && typeof value === "number" ? `background:${scale.colour(value)};color:${scale.ink(value)}` : null;
   const dim = text === DASH || (row.is_provisional && column.isMetric);
-  return el("td", { class: `${column.isNumber ? "num" : ""} ${dim ? "dim" : ""}`, "data-judgement": scale ? null : (row.checks[LIMITED_BY[column.key]] ?? row.checks[column.key] ?? row.checks[column.key.replace(/_median$/, "")])?.judgement, style, title: typeof value === "number" ? String(value) : text }, text);
+  return el("td", { class: `${column.isNumber ? "num" : ""} ${dim ? "dim" : ""}`, "data-judgement": scale ? null : (row.checks[LIMITED_BY[column.key]] ?? findMetricCheck(row.checks, [column.key]))?.judgement, style, title: typeof value === "number" ? String(value) : text }, text);
 }
 
 // ---- columns --------------------------------------------------------------------------------------

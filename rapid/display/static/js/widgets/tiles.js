@@ -1,5 +1,6 @@
 // The main numbers of an exposure as tiles: the number, its limit, and on a click who set the limit and why.
 
+import { findMetricCheck } from "../shared/checks.js";
 import { $, el, getJSON, setText, showTip } from "../shared/dom.js";
 import { firstOf, number } from "../shared/format.js";
 import { isPercent, shownNumber, shownUnit, shownValue } from "../shared/percent.js";
@@ -7,7 +8,7 @@ import { levelOf, limitOf } from "./verdict.js";
 
 /** Requirement of a verdict that limits a tile's number. */
 const REQUIREMENTS = { seeing: "image_quality", ellipticity: "ellipticity", transparency: "transparency", sky: "sky" };
-const isLimitOf = (tile, { requirement }) => requirement === REQUIREMENTS[tile.id] || tile.keys.some((key) => key === requirement || key === `${requirement}_median`);
+const isLimitOf = (tile, { requirement }) => requirement === REQUIREMENTS[tile.id] || findMetricCheck({ [requirement]: true }, tile.keys);
 const SIGNS = { usable: "▲", bad: "✕" };
 
 /** Whether a number is within a site's own tolerance, or else within the verdict's limit; null if neither says more. */
@@ -55,7 +56,7 @@ export function showTile(box, tile, row, goals) {
 
 /** The verdict's limit for a tile, with its reason. */
 async function requirementOf(tile, row, goals) {
-  if (!row?.version || !(REQUIREMENTS[tile.id] || Object.keys(row.checks).some((requirement) => isLimitOf(tile, { requirement })))) return [];
+  if (!row?.version || !(REQUIREMENTS[tile.id] || findMetricCheck(row.checks, tile.keys))) return [];
   const { verdict } = await getJSON(`/api/exposures/${row.exposure_id}/verdict`);
   const check = verdict?.checks.find((one) => isLimitOf(tile, one));
   if (!check) return [el("div", { class: "dim" }, "No limit applies to this exposure.")];

@@ -1,5 +1,6 @@
 // Derive what the timeline shows from the rows of a night: series, fault periods and events.
 
+import { findMetricCheck } from "../shared/checks.js";
 import { firstOf, number, utcMs } from "../shared/format.js";
 import { namePerson } from "../shared/people.js";
 import { toNightTime } from "../shared/simulated_clock.js";
@@ -87,7 +88,7 @@ export function makeSeries(rows, tile, goals) {
   return rows.flatMap(({ row, time }) => {
     const value = firstOf(row.metrics, tile.keys);
     if (value === null) return [];
-    const check = row.checks[REQUIREMENTS[tile.id]];
+    const check = row.checks[REQUIREMENTS[tile.id]] ?? findMetricCheck(row.checks, tile.keys);
     const factor = check?.value && tile.id !== "transparency" && tile.id !== "ellipticity" ? value / check.value : 1;
     const limit = tile.high ?? tile.low ?? (check ? check.limit * factor : null);
     const baseline = typeof check?.baseline === "number" ? check.baseline * factor : null;
