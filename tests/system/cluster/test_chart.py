@@ -31,7 +31,7 @@ from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE, Duty
 from rapid.definitions.patterns.worker_pinning import pinned_detectors
-from rapid.definitions.pipeline.store import load_pipeline_registry
+from rapid.definitions.pipeline.store import PACKAGED, load_pipeline_registry
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.telemetry.models import TelemetryConfig
@@ -631,7 +631,7 @@ def test_one_value_adds_the_single_frame_pipeline_with_its_workers_expiry_and_qu
     assert "single_frame" not in json.dumps(without)
     for name, text in find(objects, "ConfigMap", "rapid-pipelines")[0]["data"].items():
         (tmp_path / name).write_text(text)
-    registry = load_pipeline_registry([tmp_path])
+    registry = load_pipeline_registry([tmp_path, PACKAGED])
     assert (registry.kinds["quicklook"], registry.kinds["single_frame"]) == ("stars", "supplement")
 
     pipeline, settings = registry.get("single_frame"), read_settings(objects, "rapid-worker-single-frame")

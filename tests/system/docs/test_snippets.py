@@ -19,7 +19,7 @@ from rapid.config import load_settings
 from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.metrics import load_metrics
-from rapid.definitions.pipeline.store import load_pipeline_registry
+from rapid.definitions.pipeline.store import PACKAGED, load_pipeline_registry
 from rapid.display.settings import DisplaySettings
 from rapid.errors import RapidError
 from rapid.ingest.files import load_rules
@@ -64,7 +64,7 @@ def _read_one_metric(path: Path) -> None:
 
 
 READERS: dict[str, Callable[[Path], Any]] = {
-    "a pipeline": lambda path: load_pipeline_registry([path.parent]),
+    "a pipeline": lambda path: load_pipeline_registry([path.parent, PACKAGED]),
     "alerts": load_alerts,
     "thresholds": load_thresholds,
     "headers of a camera": lambda path: HeaderKeys.model_validate(parse_yaml(path.read_text())["headers"]),

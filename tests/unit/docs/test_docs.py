@@ -7,7 +7,7 @@ import numpy as np
 
 from payloads.plugin import Frame
 from rapid.definitions.metrics import load_metrics
-from rapid.definitions.pipeline.store import load_pipeline_registry
+from rapid.definitions.pipeline.store import PACKAGED, load_pipeline_registry
 from rapid.worker.registry import check_pipelines
 from tests.support.paths import ROOT
 
@@ -62,7 +62,7 @@ def test_the_pipeline_of_pipeline_tasks_is_valid_and_its_payload_agrees(tmp_path
 
 def test_the_afterburner_of_the_guide_is_valid_and_its_payload_agrees(tmp_path):
     (tmp_path / "site.yaml").write_text(find_yaml("afterburner:"))
-    book = load_pipeline_registry([tmp_path])
+    book = load_pipeline_registry([tmp_path, PACKAGED])
     after = book.get("quicklook_after")
     assert after is not None
     assert [step.payload for step in after.steps] == ["isr", "encircled_energy"]
