@@ -22,12 +22,12 @@ TABLE_BIAS_ADU = 26_500
 def former_saturation(monkeypatch):
     """Use LSSTCam's definition up to version 0.5.0, which took saturation levels in ADU with their bias for electrons."""
 
-    def find_truth(detector, seed):
+    def find_truth(detector, seed, **options):
         amps = [
             amp.model_copy(update={"saturation": round(amp.saturation + TABLE_BIAS_ADU) / amp.gain})
             for amp in detector.amps
         ]
-        return detector_truth(detector.model_copy(update={"amps": tuple(amps)}), seed)
+        return detector_truth(detector.model_copy(update={"amps": tuple(amps)}), seed, **options)
 
     monkeypatch.setattr("replay.simulated.render.detector_truth", find_truth)
 

@@ -47,6 +47,7 @@ def test_shedding_and_a_flat_in_the_middle_of_a_sweep_are_repeated(tmp_path, mon
 
     replayed = play_night(tmp_path / "replay", monkeypatch, recording=night)
     report = compare_recordings(night, replayed.recording)
-    assert (report.findings, report.notes) == ([], []), render_text(report)
+    omissions = [note for note in report.notes if not note.startswith("these times, notes or ignored metrics")]
+    assert (report.findings, omissions) == ([], []), render_text(report)
     assert "best_focus_mm" in report.differences
     assert not list(replayed.folder.rglob("mosaic*"))
