@@ -14,6 +14,7 @@ import structlog
 from hypothesis import HealthCheck, settings
 
 from rapid.base.runtime.offline import keep_astropy_offline
+from rapid.base.runtime.progress import list_progress
 from rapid.redaction import forget_secrets
 from tests.support.environment import PLOTS_VARIABLE
 from tests.support.fork_server import ForkedProcess, start_roles_with
@@ -71,8 +72,10 @@ def same_environment() -> Iterator[None]:
 
 
 def pytest_runtest_setup() -> None:
-    """Forget the passwords of earlier tests, and the level and stream that their commands chose for the log."""
+    """Forget the passwords and the faults of earlier tests, and the level and stream that they chose for the log."""
     forget_secrets()
+    for progress in list_progress():
+        progress.clear()
     structlog.reset_defaults()
 
 

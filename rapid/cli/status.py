@@ -170,6 +170,10 @@ def _format_queues_and_workers(status: Any) -> list[str]:
     return lines
 
 
+def _begin_in_lower_case(sentence: str) -> str:
+    return sentence if sentence.startswith("Redis") else sentence[:1].lower() + sentence[1:]
+
+
 def _describe_findings(job_queue: Any, due: dict[int, str | None]) -> list[str]:
     """Return the findings, and any further reason why jobs wait. ``due`` has the error of each due night."""
     from rapid.base.runtime.progress import Stage, StageReport
@@ -180,7 +184,7 @@ def _describe_findings(job_queue: Any, due: dict[int, str | None]) -> list[str]:
     nights = [StageReport(Stage.SETTLING, 0.0, error=describe_due_night(day, why)) for day, why in due.items() if why]
     camera_note = f" This is the job queue of {job_queue.instrument}; use --camera to select another camera."
     lines = [
-        one_line(finding.text) + camera_note * (finding.kind is FindingKind.NO_HEAD)
+        _begin_in_lower_case(one_line(finding.text)) + camera_note * (finding.kind is FindingKind.NO_HEAD)
         for finding in read_findings(job_queue, nights)
     ]
     reasons = job_queue.execute(explain_waiting_jobs, job_queue.status(), only_faults=True)
@@ -287,7 +291,7 @@ def status(
             due = read_due(time.monotonic() // REFRESH_S)
             causes = _find_causes_of_delay(job_queue, due)
             problems = [
-                *(cause for cause in causes if not any(cause in line for line in alerts or ())),
+                *(cause for cause in causes if cause.casefold() not in "\n".join(alerts or ()).casefold()),
                 *(disk.describe() for disk in without_alert if disk.is_nearly_full),
             ]
             newest_exposure, recent = read_newest()

@@ -328,7 +328,7 @@ def test_a_redis_outage_is_reported_and_stored_data_is_shown(open_page, make_sta
     stage.put_night(2)
     with serve_display(away) as url:
         page = open_page(url, may_complain=True)
-        expect(page.locator("#sources")).to_contain_text(re.compile("job queue not reachable since"))
+        expect(page.locator("#sources")).to_contain_text(re.compile("Redis fails, so no image is processed"))
         expect(page.locator("#seq")).to_have_text("000002")
         expect(page.locator("#night-note")).to_have_text("2 exposures")
 

@@ -81,7 +81,7 @@ def test_an_imported_night_is_marked_and_has_goals_and_a_last_hour_but_no_image(
     expect(page.locator("#observer span")).to_have_text("Your grade")
     report = StageReport(Stage.DELIVERY, 10.0, "alert receiver 1 (ntfy)", "refused")
     stage.board.execute(put_reports, "a test", [report], ttl_s=600)
-    expect(page.locator("#sources")).to_contain_text("Alerts do not reach receiver 1 (ntfy): refused")
+    expect(page.locator("#sources")).to_contain_text("Alerts do not reach receiver 1 (ntfy) (refused).")
     page.goto(f"{url}/exposure/{DAY_OBS}00004")
     expect(page.locator(".viewer")).to_be_hidden()
     page.locator("#verdict-details").click()

@@ -28,6 +28,7 @@ from rapid.head.alerts.settings import AlertSettings
 from rapid.head.alerts.watch import AlertService
 from rapid.head.exposures import RecentExposures
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
+from rapid.head.services.waiting_work import WaitingWorkService
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.lost_notifications import MAX_DELAY_S, RECOVERY_S
 from rapid.outside.arrival.models import RawHeader
@@ -85,7 +86,7 @@ class AlertHarness:
             settings=ServiceSettings(alerts=settings, buckets=buckets),
             exposures=arriving or RecentExposures(),
         )
-        return background_tasks(AlertService(context).run())
+        return background_tasks(AlertService(context).run(), WaitingWorkService(context).run())
 
     async def expose(self, seq_num: int, letter: str, **changes) -> None:
         summary = make_judged_summary(seq_num, letter, **{"at": datetime.now(UTC)} | changes)
@@ -367,7 +368,7 @@ async def test_a_night_whose_pass_fails_raises_an_alert(night):
     store.set_error(store.list_due(CAMERA.name)[0].stage, "the disk image is malformed\n[SQL: SELECT]")
     async with night.head("alerts: [{name: stuck_nights, for_s: 0}]"):
         alert = await night.wait_for_alert("stuck_nights")
-    assert "20251120: the disk image is malformed. " in alert.problem.text
+    assert "(20251120: the disk image is malformed). " in alert.problem.text
 
 
 async def test_the_alarms_of_a_day_are_one_alert_until_they_are_acknowledged(night):
