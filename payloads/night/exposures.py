@@ -19,6 +19,10 @@ class NightExposure(MeasuredExposure, Protocol):
     def is_sky(self) -> bool:
         """Whether the exposure is of the sky."""
 
+    @property
+    def kept_note(self) -> str:
+        """Why it keeps an earlier result; usually empty."""
+
 
 def begin_utc(summary: NightExposure) -> datetime | None:
     """Return the start of an exposure in UTC, or None if its header has no time."""

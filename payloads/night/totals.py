@@ -95,7 +95,7 @@ class Night(Generic[ExposureT]):
         observers_reason = self.override_reasons.get(exposure.exposure, "")
         if verdict is None or verdict.judgement is not self.get_grade(exposure):
             return observers_reason or ("" if exposure.exposure in self.observer_overrides else "It has no verdict.")
-        return f"{summarise_reason(verdict)} {observers_reason}".strip()
+        return " ".join(filter(None, (summarise_reason(verdict), exposure.kept_note, observers_reason)))
 
     def find_main_cause(self, exposure: NightExposure) -> CauseLabel:
         """Return the main cause of an exposure that is not good, or `OBSERVER_OVERRIDE` if only an override downgraded it."""

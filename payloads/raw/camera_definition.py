@@ -29,6 +29,7 @@ from payloads.raw.camera_optics import format_optics_lines
 from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_image_type
 from payloads.raw.camera_site import format_site_lines
 from payloads.raw.known_instruments import InstrumentPreset, find_instrument
+from rapid.definitions.camera.guesses import WRITTEN_MARKER
 from rapid.definitions.exposure.common_keys import FILTER_KEYS
 from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
@@ -113,7 +114,7 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
     if header_preset == "decam":
         filters = sorted({filter_name.split()[0] for filter_name in filters})
     lines = [
-        f"# Written from the header of {json.dumps(path.name)}. Lines with {GUESS_MARKER} are guesses: check them.",
+        f"{WRITTEN_MARKER} {json.dumps(path.name)}. Lines with {GUESS_MARKER} are guesses: check them.",
         f"name: {json.dumps(name)}",
         f"aliases: {json.dumps([instrument] if instrument else [])}",
         f"code: {json.dumps(exposure_name_prefix)}  # prefix of the exposure names",

@@ -194,14 +194,12 @@ def _find_text_key(structure: FitsStructure, pattern: re.Pattern[str]) -> str | 
 
 
 def _numbering_line(files: Sequence[SampleRaw]) -> str:
-    """Return the YAML line that says how exposures are numbered. A key is used only if its values never repeat."""
+    """Return the YAML that says how exposures are numbered. A key is used only if its values do not repeat."""
     headers = [HeaderValues(merged_header(raw)) for _, raw in files]
     for key in EXPOSURE_NUMBER_KEYS:
         numbers = [values.integer(key) for values in headers]
         if None not in numbers and len(set(numbers)) == len(files):
-            return f"  seq_num: {key}" + (
-                f"  {GUESS_MARKER} a number that no other exposure of the night has" if len(files) < 2 else ""
-            )
+            return f"  seq_num: {key}\n  number_by: counter  # or header, if a number that repeats is always a retake"
     names = [parse_raw_name(path.name) for path, _ in files]
     if all(name is not None and name.seq_num is not None for name in names):
         return "  number_by: header  # the file names have the numbers"

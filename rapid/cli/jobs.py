@@ -21,7 +21,9 @@ def failed(
     as_json: AsJson = False,
     limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 50,
 ) -> None:
-    """List failed jobs, newest first."""
+    """List failed jobs, newest first, and then those that wait for another attempt."""
+    from rapid.board.dispatch.redo import list_delayed_jobs
+
     jobs = job_queue.dead_letters(limit)
 
     def format_job(job: Any) -> str:
@@ -29,6 +31,8 @@ def failed(
         return f"{failed_at}  {job.job_id}  {job.error.get('code')}: {job.error.get('message')}"
 
     print_list(jobs, format_job, as_json=as_json, if_empty="no failed jobs")
+    for job_id in [] if as_json else job_queue.execute(list_delayed_jobs)[:limit]:
+        print(f"waiting   {job_id}")
 
 
 @jobs_app.command("show")
@@ -52,8 +56,20 @@ def retry(job_queue: OpenJobQueue, job_id: JobId) -> None:
 
 @jobs_app.command("discard")
 def discard(job_queue: OpenJobQueue, job_id: JobId) -> None:
-    """Remove a failed job from the list."""
-    discarded = job_queue.discard_dead_letter(job_id)
-    print(f"{job_id} is discarded" if discarded else f"{job_id} is not a failed job")
-    if not discarded:
+    """Remove a failed job from the list, or end one that waits or runs. Without the last number, end those of all CCDs."""
+    if not (job_queue.discard_dead_letter(job_id) or _discard_open_jobs(job_queue, job_id)):
+        print(f"{job_id} is not a failed job, and does not wait or run")
         raise typer.Exit(1)
+    print(f"{job_id} is discarded")
+
+
+def _discard_open_jobs(job_queue: Any, job_id: str) -> int:
+    from rapid.board.dispatch.models import BatchKey
+    from rapid.board.dispatch.redo import discard_jobs
+
+    batch_id, _, detector = job_id.rpartition(".") if job_id.count(".") > 2 else (job_id, "", "")
+    try:
+        key, number = BatchKey.parse(batch_id), int(detector) if detector else None
+    except ValueError:
+        return 0
+    return int(job_queue.execute(discard_jobs, key, number))

@@ -1,14 +1,12 @@
 """Keep invariant I12: new work replaces a stored result only after it has succeeded. This module has no I/O.
 
 The job queue forgets a detector's result as soon as its job is queued again, whoever has asked for that. A summary
-therefore also includes the stored results that the queue no longer lists, unless the exposure was taken again.
+therefore also includes the stored results that the queue no longer lists. Those of an earlier take are not stored any more.
 """
 
 from collections.abc import Sequence
-from datetime import datetime, timedelta
 
 from rapid.board.dispatch.models import GatherJob
-from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.stores.results.models import (
     NOT_REDONE,
     UNSETTLED,
@@ -18,28 +16,11 @@ from rapid.stores.results.models import (
     ExposureSummary,
 )
 from rapid.stores.results.provenance import summarise_provenance
-from rapid.stores.results.sql import to_naive_utc
-
-MIN_RETAKE_INTERVAL = timedelta(seconds=1)
-"""Minimum time between two takes of an exposure. The headers of one take's detectors can differ by less."""
 
 
-def keep_results(
-    gather_job: GatherJob, results: Sequence[DetectorResult], earlier: Sequence[ExposureSummary]
-) -> GatherJob:
-    """Return a gather job in which every detector with a valid stored result is finished.
-
-    Parameters
-    ----------
-    earlier
-        The earlier versions of the summary.
-    """
-    begin = StoredMetadata(gather_job.info).begin
-    kept = {
-        result.detector: result.metrics
-        for result in results
-        if result.detector not in gather_job.finished and not _is_of_earlier_take(result, begin, earlier)
-    }
+def keep_results(gather_job: GatherJob, results: Sequence[DetectorResult]) -> GatherJob:
+    """Return a gather job in which every detector with a stored result is finished."""
+    kept = {result.detector: result.metrics for result in results if result.detector not in gather_job.finished}
     statuses = {detector: _describe_kept(gather_job.detectors.get(detector)) for detector in kept}
     return gather_job.model_copy(
         update={
@@ -48,18 +29,6 @@ def keep_results(
             "detectors": gather_job.detectors | statuses,
             "results": gather_job.results | kept,
         }
-    )
-
-
-def _is_of_earlier_take(result: DetectorResult, begin: datetime | None, earlier: Sequence[ExposureSummary]) -> bool:
-    """Return whether the exposure had another start before, and the result belongs to that one."""
-    result_begin = to_naive_utc(result.begin)
-    if begin is None or result_begin is None:
-        return False
-    earlier_begins = filter(None, (summary.metadata.begin for summary in earlier))
-    return any(
-        abs(other - begin) >= MIN_RETAKE_INTERVAL and abs(other - result_begin) < abs(begin - result_begin)
-        for other in earlier_begins
     )
 
 

@@ -29,6 +29,7 @@ from rapid.gather.verdict import add_verdict
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.afterburner import without_afterburner
+from rapid.stores.results.due_batches import DueBatchStore, due_summary
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.provenance import summarise_provenance
 from rapid.stores.results.recent_results import RecentResults
@@ -72,6 +73,7 @@ class SummaryMaker:
     ) -> None:
         self._results = results
         self.recent_results = RecentResults(results.engine)
+        self._due = DueBatchStore(results.engine)
         self._products = RecordingStore(products, results.engine)
         self._steps = steps
         self._pairing_steps = pairing_steps
@@ -83,16 +85,23 @@ class SummaryMaker:
         """Make and store one version of a summary. If its mosaics are pending, call `draw_pending_mosaics` later."""
         start_s = time.perf_counter()
         summary = summarise(gather_job, run=gather_job.batch.run)
-        stored_results = self.recent_results.results_of(summary)
+        marks = self._due.list_marks_of(summary) if summary.version > 1 else []
+        summary = self._summarise_stored(gather_job, summary, has_new_results=bool(marks), start_s=start_s)
+        self._due.clear(due_summary, marks)
+        return summary
 
-        if gather_job.finished - gather_job.results.keys():
+    def _summarise_stored(
+        self, gather_job: GatherJob, summary: ExposureSummary, *, has_new_results: bool, start_s: float
+    ) -> ExposureSummary:
+        stored_results = self.recent_results.results_of(summary)
+        if has_new_results or gather_job.finished - gather_job.results.keys():
             gather_job = _add_stored_metrics(gather_job, stored_results)
             summary = summarise(gather_job, run=gather_job.batch.run)
 
         earlier: list[ExposureSummary] = []
         if summary.version > 1 and any(result.detector not in gather_job.finished for result in stored_results):
             earlier = self._results.earlier_versions(summary)
-            gather_job = keep_results(gather_job, stored_results, earlier)
+            gather_job = keep_results(gather_job, stored_results)
             summary = summarise(gather_job, run=gather_job.batch.run)
 
         detector_results = [result for result in stored_results if result.detector in gather_job.finished]
@@ -209,13 +218,13 @@ class SummaryMaker:
 
 
 def _add_stored_metrics(gather_job: GatherJob, results: Iterable[DetectorResult]) -> GatherJob:
-    """Return a gather job with the metrics of all finished detectors, also those that the job queue has trimmed."""
+    """Return a gather job with the stored metrics. The job queue may have trimmed its own, or lost the newest."""
     stored = {
         result.detector: without_afterburner(result).metrics
         for result in results
         if result.detector in gather_job.finished
     }
-    return gather_job.model_copy(update={"results": stored | gather_job.results})
+    return gather_job.model_copy(update={"results": gather_job.results | stored})
 
 
 def _add_provenance(summary: ExposureSummary, detector_results: Iterable[DetectorResult], *, start_s: float) -> None:

@@ -12,6 +12,7 @@ from rapid.head.batch_tracker import StoredBatch
 from rapid.head.decide import ProcessingChoice
 from rapid.head.exposures import ArrivingExposure
 from rapid.stores.exclusions.decide import merge_config
+from rapid.stores.results.raw_changes import REVISION_KEY, RawChanges
 
 
 @dataclass(frozen=True)
@@ -28,46 +29,53 @@ class ExposureToPost:
     info: ExposureInfo
     choice: ProcessingChoice
     metadata: dict[str, Any]
+    changes: RawChanges
 
     def make_key(self, plan: BatchPlan) -> BatchKey:
         """Return the identity of one of its batches."""
         return BatchKey(run=PROMPT, exposure_id=self.exposure.exposure_id, pipeline=plan.pipeline)
 
-    def find_replacements(self, plan: BatchPlan) -> dict[int, str]:
-        """Return the raws of a batch that replace earlier ones."""
-        return {detector: uri for detector, uri in plan.raws.items() if uri in self.exposure.replacement_uris}
+    def select_current(self, stored: StoredBatch) -> set[int]:
+        """Return the detectors whose stored results were made from the present raws."""
+        return {detector for detector, result in stored.results.items() if self.changes.is_of_current_raw(result)}
 
     def is_done(self, plan: BatchPlan, stored: StoredBatch) -> bool:
         """Return whether a batch was finished before this head became the leader."""
-        if stored.summary is None or not stored.summary.is_complete:
+        if stored.summary is None or not stored.summary.is_complete or not self._has_current_summary(stored):
             return False
-        with_results = self.exposure.list_finished_before(plan.pipeline) - self.find_replacements(plan).keys()
-        return plan.expected - plan.excluded.keys() <= with_results
+        return plan.expected - plan.excluded.keys() <= self.select_current(stored)
 
-    def make_spec(self, plan: BatchPlan, pipeline: Pipeline, stored: StoredBatch) -> BatchSpec:
-        """Return a batch that repeats none of the stored work, except for replaced raws."""
+    def _has_current_summary(self, stored: StoredBatch) -> bool:
+        return stored.summary is not None and stored.summary.control.get(REVISION_KEY, 0) == self.changes.revision
+
+    def make_spec(self, plan: BatchPlan, pipeline: Pipeline, stored: StoredBatch, *, min_version: int) -> BatchSpec:
+        """Return a batch that repeats none of the stored work, except for raws that have changed."""
         exposure, info, choice = self.exposure, self.info, self.choice
-        replacements = self.find_replacements(plan)
-        finished = stored.select_metrics(stored.results.keys() - replacements.keys())
-        n_summarised = stored.summary.n_finished if stored.summary else 0
+        finished = stored.select_metrics(self.select_current(stored))
+        n_summarised = stored.summary.n_finished if stored.summary and self._has_current_summary(stored) else 0
         has_new_header = exposure.enqueued_info not in (None, info)
+
+        raws, control = plan.raws, dict(choice.control)
+        if self.changes.revision:  # The batch begins again, and needs the raws whose headers are no longer kept too.
+            raws = {key[0]: uri for key, uri in exposure.uris.items() if key[0] in plan.expected and not key[1]} | raws
+            control[REVISION_KEY] = self.changes.revision
 
         return BatchSpec(
             key=self.make_key(plan),
             camera=info.camera,
             image_type=info.image_type.value,
             expected=plan.expected,
-            raws=plan.raws,
+            raws=raws,
             superseded=plan.superseded,
             excluded=plan.excluded,
             pool=plan.pool,
             is_urgent=pipeline.urgent,
             info=self.metadata,
-            renews_info=has_new_header and not replacements,
+            renews_info=has_new_header,
             config=merge_config(exposure.exclusions.config_for(pipeline), choice.config_for(pipeline)),
-            control=dict(choice.control),
+            control=control,
             finished=finished,
-            version=stored.version,
+            version=max(stored.version, min_version),
             summary_finished=min(n_summarised, len(finished)),
             time_limit_ms=plan.time_limit_ms,
             gather_timeout_ms=choice.timeouts.gather_ms,

@@ -14,7 +14,7 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Event, EventKind, PostReceipt, Priority
 from rapid.board.dispatch.redo import RedoSkipped, redo
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.pipeline.models import Pipeline
+from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.stores.exclusions.decide import ExcludedComponents, merge_config
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
@@ -128,6 +128,17 @@ class BatchTracker:
         """Requeue detectors whose jobs have ended, at low priority; return their number, or why none was queued."""
         return await self.job_queue.execute(redo, key, raws)
 
+    async def repeat(self, key: BatchKey, raws: dict[int, str], pipelines: PipelineRegistry) -> bool:
+        """Requeue some detectors, also if their batch has expired. Return False if that must wait for a job or a summary."""
+        n_queued = await self.redo(key, raws)
+        if n_queued is not RedoSkipped.BATCH_NOT_FOUND:
+            return n_queued is not RedoSkipped.SUMMARY_IN_PROGRESS and n_queued > 0
+
+        stored_batch, pipeline = await self.load_stored(key), pipelines.get(key.pipeline)
+        if stored_batch.summary and pipeline:
+            await self.enqueue_again(key, pipeline, stored_batch, raws=raws)
+        return True
+
     async def enqueue_again(
         self,
         key: BatchKey,
@@ -143,7 +154,7 @@ class BatchTracker:
         Parameters
         ----------
         raws
-            Raw URIs of the detectors to process again, by detector; each has a stored result.
+            Raw URIs of the detectors to process again, by detector. Without any, only the summary is made again.
         config
             The payload settings that the batch's run overrides.
         control
@@ -154,18 +165,19 @@ class BatchTracker:
         unchanged_detectors = stored_batch.results.keys() - raws.keys()
         reasons_by_state: dict[DetectorState, dict[int, str]] = {}
         for detector, status in statuses.items():
-            if detector not in stored_batch.results and status.state not in UNSETTLED:
+            if detector not in stored_batch.results.keys() | raws.keys() and status.state not in UNSETTLED:
                 reasons_by_state.setdefault(status.state, {})[detector] = status.reason or ""
         if deferred := reasons_by_state.get(DetectorState.SUPERSEDED):  # Their jobs are gone with the batch.
             reasons_by_state[DetectorState.SUPERSEDED] = dict.fromkeys(deferred, EXPIRED_REASON)
         exclusions = await self.excluded_at(stored_batch.begin)
-        inputs = {exposure_id for detector in raws for exposure_id in stored_batch.results[detector].provenance.inputs}
+        repeated = (result for detector, result in stored_batch.results.items() if detector in raws)
+        inputs = {exposure_id for result in repeated for exposure_id in result.provenance.inputs}
         time_limit_ms = int(pipeline.time_limit_s * 1000)
         spec = BatchSpec(
             key=key,
             camera=self.camera.name,
-            image_type=next(iter(stored_batch.results.values())).image_type,
-            expected=frozenset(raws).union(unchanged_detectors, *reasons_by_state.values()),
+            image_type=(summary or next(iter(stored_batch.results.values()))).image_type,
+            expected=frozenset(raws).union(unchanged_detectors, statuses),
             raws=raws,
             excluded=reasons_by_state.get(DetectorState.EXCLUDED, {}),
             priority=Priority.BACKLOG,

@@ -5,39 +5,30 @@ kept in the results store, so that a new head can skip processed raws and find r
 """
 
 import asyncio
-import contextlib
 import threading
 import time
 from collections import OrderedDict
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, replace
 
-import structlog
-
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.base.runtime.outage import Outage
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.detector_files import name_exposure_files
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.ids import chronological_key
-from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.errors import RapidError
 from rapid.head.decide import ProcessingChoice
 from rapid.head.header_vote import HeaderVote
-from rapid.outside.arrival.arrival_filter import RawRelation, compare_raws
-from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
-from rapid.outside.arrival.fingerprint import hash_uri
+from rapid.head.raw_update import RawKey, RawUpdate
 from rapid.outside.arrival.listing import find_detector_id
 from rapid.outside.arrival.models import RawHeader, RawVersion
+from rapid.outside.arrival.raw_relation import RawRelation
 from rapid.stores.exclusions.decide import ExcludedComponents
-from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion, format_raw_key
+from rapid.stores.results.raw_changes import format_raw_key
+from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion
 from rapid.stores.results.store import ResultsStore
-
-log = structlog.get_logger()
-
-RawKey = tuple[int, bool]
-"""Identifies a raw within its exposure: the detector, and whether the raw is a guider file."""
 
 MAX_EXPOSURES = 400
 """Maximum number of exposures in memory, at about 70 kB each: four hours, and more than any sequence of flats."""
@@ -46,44 +37,8 @@ MAX_EXPOSURES_WITH_HEADERS = 40
 """Maximum number of exposures whose raws are kept with their headers, at 10 kB per raw. The raws of older exposures
 have all been enqueued, and a raw that arrives for one of them later is enqueued by itself."""
 
-WRITE_DELAY_S = 0.2
-"""Delay before enqueued raws are recorded [s], so that raws of one exposure that arrive apart need only one write."""
-
 N_CACHED_RECORDS = 64
 """Number of exposures whose records are cached while the files of a folder are checked."""
-
-
-class EnqueuedRawsRecord:
-    """The record of one exposure's raws whose jobs have been enqueued, with their sizes and fingerprints."""
-
-    def __init__(self, enqueued_raws: EnqueuedRaws) -> None:
-        self.enqueued_raws = enqueued_raws
-
-    def compare(self, raw_key: RawKey, version: RawVersion) -> RawRelation:
-        """Return how a raw relates to the one enqueued for its detector: new, a duplicate, a replacement and so on."""
-        stored = self.enqueued_raws.contents.get(format_raw_key(raw_key))
-        if stored is None:
-            return RawRelation.NEW
-        uncompressed = uncompressed_uri(version.uri)
-        candidates = (version.uri, uncompressed, *compressed_uris(uncompressed))
-        uri = next((candidate for candidate in candidates if hash_uri(candidate) == stored.uri_digest), "")
-        return compare_raws(version, RawVersion(uri, stored.size_bytes, stored.version_tag, stored.fingerprint))
-
-    def add(self, pipelines: Collection[str], versions: Mapping[RawKey, RawVersion]) -> bool:
-        """Add enqueued raws; return whether anything is new."""
-        added = {
-            format_raw_key(raw_key): StoredRawVersion(
-                version.size_bytes, version.mtime_or_etag, version.fingerprint_text, hash_uri(version.uri)
-            )
-            for raw_key, version in versions.items()
-        }
-        previous = self.enqueued_raws
-        self.enqueued_raws = replace(
-            self.enqueued_raws,
-            pipelines=self.enqueued_raws.pipelines | set(pipelines),
-            contents=self.enqueued_raws.contents | added,
-        )
-        return self.enqueued_raws != previous
 
 
 @dataclass
@@ -125,12 +80,10 @@ class ArrivingExposure:
     """Excluded detectors and amps, fixed together with the choice."""
     unrecorded_versions: dict[RawKey, RawVersion] = field(default_factory=dict)
     """Size and fingerprint of the raws that are not enqueued yet."""
-    enqueued_record: EnqueuedRawsRecord | None = None
+    enqueued_record: EnqueuedRaws | None = None
     """Its enqueued raws, including those of earlier heads; None if not yet read from the store."""
-    replacement_uris: set[str] = field(default_factory=set)
-    """URIs of raws that replace earlier ones and are not processed yet."""
-    non_retake_uris: set[str] = field(default_factory=set)
-    """Those of `replacement_uris` that are no retake: header updates, and originals of files edited by other programs."""
+    retaken_detectors: set[int] = field(default_factory=set)
+    """The detectors whose raws were replaced."""
     is_enqueued: bool = False
     """Whether the batches of its first raws are in the job queue."""
 
@@ -148,10 +101,37 @@ class ArrivingExposure:
         """Return the detectors that had results of a pipeline before its batch was enqueued."""
         return (self.finished_by_pipeline or {}).get(pipeline, frozenset())
 
-    def forget_headers_before(self, replacement: RawHeader) -> None:
-        """Begin a new vote with a raw that was retaken or corrected, unless it is only a guider's."""
-        if not replacement.info.is_guider:
-            self.headers = HeaderVote([replacement])
+    def compare_with(self, record: EnqueuedRaws) -> RawUpdate:
+        """Add the raws that have arrived to a record. Forget those of an earlier take, and the headers that are corrected."""
+        update = RawUpdate(record)
+        for raw_key, version in self.unrecorded_versions.items():
+            raw = self.raws.get(raw_key)
+            if update.add(raw_key, version, raw.info.begin if raw else None) is RawRelation.REPLACEMENT:
+                self.retaken_detectors.add(raw_key[0])
+
+        outdated = [raw_key for raw_key in self.uris if not update.record.is_current(format_raw_key(raw_key))]
+        for raw_key in outdated:
+            del self.uris[raw_key]
+            self.raws.pop(raw_key, None)
+
+        changed = [raw for raw_key, raw in self.raws.items() if raw_key in update.relations and not raw.info.is_guider]
+        if changed or outdated:
+            self.headers = HeaderVote(changed or self.raws.values())
+        return update
+
+    def has_other_type(self, info: ExposureInfo) -> bool:
+        """Return whether its images were enqueued with another image type."""
+        earlier = self.enqueued_info
+        return earlier is not None and not earlier.is_guider and earlier.image_type is not info.image_type
+
+    def list_raws_as(self, image_type: ImageType) -> list[RawHeader]:
+        """Return its raws with one image type, because the headers of a whole raft can be stale."""
+        return [
+            raw
+            if raw.info.is_guider or raw.info.image_type is image_type
+            else replace(raw, info=raw.info.model_copy(update={"image_type": image_type}))
+            for raw in self.raws.values()
+        ]
 
     def name_files(self, camera: Camera) -> str | None:
         """Return the exposure's file name, with a ``*`` if each detector has its own file; None before the first raw."""
@@ -181,9 +161,7 @@ class RecentExposures:
         """Return all recent exposures."""
         return list(self._by_id.values())
 
-    def add(
-        self, raw: RawHeader, *, is_replacement: bool = False, content: RawVersion | None = None
-    ) -> ArrivingExposure:
+    def add(self, raw: RawHeader, *, content: RawVersion | None = None) -> ArrivingExposure:
         """Add a raw to its exposure. It may replace an earlier one with other content."""
         exposure = self.get(raw.info.exposure_id)
         exposure.quarantine_reasons.pop(raw.info.detector, None)
@@ -192,9 +170,6 @@ class RecentExposures:
         exposure.uris[raw_key] = raw.uri
         if content is not None:
             exposure.unrecorded_versions[raw_key] = content
-        if is_replacement:
-            exposure.replacement_uris.add(raw.uri)
-            exposure.forget_headers_before(raw)
         exposure.headers.add(raw)
         self._ids_with_headers[exposure.exposure_id] = None
         self._ids_with_headers.move_to_end(exposure.exposure_id)
@@ -232,8 +207,6 @@ class EnqueuedRawsStore:
         self._camera = camera
         self._raw_contents_store = EnqueuedRawStore(results.engine)
         self._completed_cache: LruCache[int, Mapping[str, StoredRawVersion]] = LruCache(N_CACHED_RECORDS)
-        self._unwritten_records: dict[int, EnqueuedRawsRecord] = {}
-        self._wake = asyncio.Event()
         self._lock = threading.Lock()
 
     def is_processed(self, version: RawVersion) -> bool:
@@ -261,7 +234,9 @@ class EnqueuedRawsStore:
                     enqueued_raws = self._raw_contents_store.get(self._camera.name, exposure_id)
                     complete = None
                     if enqueued_raws.pipelines:
-                        complete = self._raw_contents_store.complete_pipelines(self._camera.name, exposure_id)
+                        complete = self._raw_contents_store.complete_pipelines(
+                            self._camera.name, exposure_id, revision=enqueued_raws.changes.revision
+                        )
                 except RapidError:
                     return {}  # the raw is then read again, which is harmless
                 self._completed_cache[exposure_id] = (
@@ -273,70 +248,23 @@ class EnqueuedRawsStore:
         """Return the enqueued raws of an observing day, by exposure id. Blocks on the database."""
         return self._raw_contents_store.of_night(self._camera.name, day_obs)
 
-    async def read(self, exposure_id: int) -> EnqueuedRawsRecord:
-        """Return the enqueued raws of an exposure."""
-        unwritten = self._unwritten_records.get(exposure_id)
-        if unwritten is not None:
-            return unwritten
-        return EnqueuedRawsRecord(await asyncio.to_thread(self._raw_contents_store.get, self._camera.name, exposure_id))
+    async def read(self, exposure: ArrivingExposure) -> EnqueuedRaws:
+        """Return the record of an exposure."""
+        if exposure.enqueued_record is None:
+            read = self._raw_contents_store.get
+            exposure.enqueued_record = await asyncio.to_thread(read, self._camera.name, exposure.exposure_id)
+        return exposure.enqueued_record
 
-    async def record_new_raws(self, exposure: ArrivingExposure) -> EnqueuedRawsRecord:
-        """Compare an exposure's newly arrived raws with its stored record, and return the updated record.
+    async def write(self, exposure: ArrivingExposure, update: RawUpdate) -> None:
+        """Store the record of an exposure. That comes before its jobs, which look their raws up in it."""
+        if update.record != exposure.enqueued_record:
+            await asyncio.to_thread(self._put, exposure.exposure_id, update)
+        exposure.enqueued_record = update.record
 
-        Raws that replace earlier ones go into ``exposure.replacement_uris``; all others are added to the record. This is
-        called before their jobs are enqueued, so that a later replacement is still noticed if this head dies.
-        """
-        record = exposure.enqueued_record = exposure.enqueued_record or await self.read(exposure.exposure_id)
-        for raw_key, version in list(exposure.unrecorded_versions.items()):
-            relation = record.compare(raw_key, version)
-            if relation is RawRelation.PROCESSED_COPY:
-                del exposure.unrecorded_versions[raw_key]  # keep the record of the original raw
-            elif (
-                relation in {RawRelation.HEADER_UPDATE, RawRelation.ORIGINAL}
-                and version.uri not in exposure.replacement_uris
-            ):
-                exposure.replacement_uris.add(version.uri)
-                exposure.non_retake_uris.add(version.uri)
-                if raw_key in exposure.raws:
-                    exposure.forget_headers_before(exposure.raws[raw_key])
-            elif relation is RawRelation.REPLACEMENT:
-                exposure.replacement_uris.add(version.uri)
-        versions = exposure.unrecorded_versions.items()
-        if record.add([], {key: version for key, version in versions if version.uri not in exposure.replacement_uris}):
-            await asyncio.to_thread(
-                self._raw_contents_store.put, self._camera.name, [(exposure.exposure_id, record.enqueued_raws)]
-            )
-        return record
-
-    def write_soon(self, exposure_id: int, record: EnqueuedRawsRecord) -> None:
-        """Schedule an exposure's record for the next batched write to the results store."""
-        self._unwritten_records[exposure_id] = record
-        self._wake.set()
-
-    async def run(self) -> None:
-        """Record the enqueued raws until cancelled."""
-        outage = Outage("enqueued raws cannot be recorded")
-        try:
-            while True:
-                await self._wake.wait()
-                self._wake.clear()
-                await asyncio.sleep(WRITE_DELAY_S)
-                async with outage:
-                    await self._write()
-        finally:
-            with contextlib.suppress(RapidError):
-                await self._write()
-            self._unwritten_records.clear()  # another head may have newer data
-
-    async def _write(self) -> None:
-        if not self._unwritten_records:
-            return
-        rows = {exposure_id: record.enqueued_raws for exposure_id, record in self._unwritten_records.items()}
-        try:
-            await asyncio.to_thread(self._raw_contents_store.put, self._camera.name, rows.items())
-        except BaseException:
-            self._wake.set()
-            raise
-        for exposure_id, enqueued_raws in rows.items():
-            if self._unwritten_records[exposure_id].enqueued_raws is enqueued_raws:
-                del self._unwritten_records[exposure_id]
+    def _put(self, exposure_id: int, update: RawUpdate) -> None:
+        self._raw_contents_store.put(
+            self._camera.name, exposure_id, update.record, withdrawn_detectors=update.withdrawn_detectors
+        )
+        if update.record.changes.revision:
+            with self._lock:
+                self._completed_cache[exposure_id] = {}

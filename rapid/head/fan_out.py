@@ -14,14 +14,15 @@ import structlog
 
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.progress import Progress, Stage
-from rapid.board.dispatch.models import BatchKey, BatchSpec, PostReceipt
+from rapid.board.dispatch.models import WITHDRAWN_KEY, BatchKey, BatchSpec, EventKind, PostReceipt
+from rapid.board.dispatch.redo import remove_outdated_batch
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import split_stand_in_uri
 from rapid.definitions.pipeline.models import PipelineRegistry
-from rapid.definitions.pipeline.store import load_pipeline
+from rapid.definitions.pipeline.store import load_pipeline, reads_guider_files
 from rapid.errors import BadRecordError, RapidError, RawError, RefusedError, StoreError, WrongCameraError
 from rapid.head.arrival_queue import MAX_WAITING_RAWS, ArrivalQueue, RawSource
 from rapid.head.batch_plans import BatchPlan, expected_detectors, plan_batches
@@ -30,11 +31,12 @@ from rapid.head.batch_tracker import BatchTracker, StoredBatch
 from rapid.head.camera_clock import CameraClock, get_modification_time
 from rapid.head.chooser import ProcessingChooser
 from rapid.head.decide import ProcessingChoice
-from rapid.head.exposures import ArrivingExposure, EnqueuedRawsRecord, EnqueuedRawsStore, RawKey, RecentExposures
+from rapid.head.exposures import ArrivingExposure, EnqueuedRawsStore, RecentExposures
 from rapid.head.metrics import HeadMetrics
 from rapid.head.quarantine import Quarantine
-from rapid.head.replaced_raws import ReplacedRawReprocessor
+from rapid.head.raw_update import RawUpdate
 from rapid.head.requests.open_requests import OpenRequests
+from rapid.head.retake_notes import RetakeNotes
 from rapid.outside.arrival.arrival_filter import format_uri, make_quarantine
 from rapid.outside.arrival.models import (
     Arrival,
@@ -43,7 +45,6 @@ from rapid.outside.arrival.models import (
     RawArrived,
     RawHeader,
     RawQuarantined,
-    RawVersion,
 )
 from rapid.outside.arrival.source import get_raw_header
 
@@ -66,8 +67,6 @@ class FanOut:
         Decides whether an exposure is live or old.
     requests
         The open requests. They are notified of every enqueued exposure, and may require all of its detectors.
-    replaced_raw_reprocessor
-        Processes raws that replace earlier ones.
     enqueued_raws
         Record of enqueued raws, including those of other heads.
     """
@@ -82,7 +81,6 @@ class FanOut:
         chooser: ProcessingChooser,
         camera_clock: CameraClock,
         requests: OpenRequests,
-        replaced_raw_reprocessor: ReplacedRawReprocessor,
         enqueued_raws: EnqueuedRawsStore,
         batch_wait_s: float,
         metrics: HeadMetrics,
@@ -96,7 +94,7 @@ class FanOut:
         self._chooser = chooser
         self._camera_clock = camera_clock
         self._requests = requests
-        self._replaced_raw_reprocessor = replaced_raw_reprocessor
+        self._retake_notes = RetakeNotes(batches)
         self._enqueued_raws = enqueued_raws
         self._batches = batches
         self._batch_wait_s = batch_wait_s
@@ -157,7 +155,7 @@ class FanOut:
         else:
             raw = await self._read_header_or_quarantine(arrival)
             if raw is not None:
-                self._exposures.add(raw, is_replacement=arrival.replaces is not None, content=arrival.content)
+                self._exposures.add(raw, content=arrival.content)
                 self._waiting_exposures.setdefault(raw.info.exposure_id, []).append(arrival.arrived_monotonic_s)
 
     async def _read_header_or_quarantine(self, arrival: RawArrived) -> RawHeader | None:
@@ -199,35 +197,65 @@ class FanOut:
             await self._quarantine.add(make_quarantine(raw.uri, raw_error, None))
 
     async def _enqueue(self, exposure: ArrivingExposure) -> None:
-        """Enqueue the batches of an exposure, or add to existing ones."""
+        """Record the raws of an exposure, and then enqueue its batches or add to existing ones."""
+        update = exposure.compare_with(await self._enqueued_raws.read(exposure))
         info = exposure.info
         if info is None:
             return
 
         await self._recover_history(exposure, info)
-        enqueued_record = await self._enqueued_raws.record_new_raws(exposure)
-        info = exposure.info or info  # if a raw's header was updated, use the new metadata
-
         choice = await self._get_choice(exposure, info)
-        plans = self._plan_batches(exposure, choice)
-        to_post = ExposureToPost(exposure, info, choice, self._describe(exposure, info))
+        plans = self._plan_batches(exposure, info, choice)
+        await self._record(exposure, info, update, {plan.pipeline for plan in plans})
 
-        uris_to_reprocess: set[str] = set()
+        to_post = ExposureToPost(exposure, info, choice, self._describe(exposure, info), update.record.changes)
         for plan in plans:
-            receipt = await self._post(to_post, plan)
-            if receipt is not None and not receipt.created:
-                uris_to_reprocess |= self._reprocess_replacements(to_post, plan)
-
+            await self._post(to_post, plan)
         exposure.is_enqueued = True
         exposure.enqueued_info = info
-        self._record_enqueued_raws(exposure, enqueued_record, [plan.pipeline for plan in plans], uris_to_reprocess)
+        exposure.unrecorded_versions.clear()
+
+        await self._retake_notes.add(info, exposure.retaken_detectors)
         if exposure.quarantine_reasons:
             await self._quarantine.report_to_job_queue(exposure)
         self._requests.notify_exposure_enqueued(exposure.exposure_id)
 
-    def _plan_batches(self, exposure: ArrivingExposure, choice: ProcessingChoice) -> list[BatchPlan]:
+    async def _record(
+        self, exposure: ArrivingExposure, info: ExposureInfo, update: RawUpdate, planned: set[str]
+    ) -> None:
+        """Store the record of an exposure's raws, and withdraw the work on an earlier take or for a wrong image type."""
+        if exposure.has_other_type(info):
+            update.revise(raw_key for raw_key in exposure.raws if not raw_key[1])
+        keys = (BatchKey(exposure_id=exposure.exposure_id, pipeline=name) for name in update.record.pipelines - planned)
+        retired = [key for key in keys if await self._is_of_wrong_type(key, exposure, info)]
+        update.choose_pipelines(planned, retired={key.pipeline for key in retired})
+
+        for key in retired:
+            await self._job_queue.execute(remove_outdated_batch, key)
+            exposure.expected_by_pipeline.pop(key.pipeline, None)
+        await self._enqueued_raws.write(exposure, update)
+
+        for pipeline in [key.pipeline for key in retired] + [*planned] * bool(update.withdrawn_detectors):
+            key = BatchKey(exposure_id=exposure.exposure_id, pipeline=pipeline)
+            await self._job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data={WITHDRAWN_KEY: True})
+
+    async def _is_of_wrong_type(self, key: BatchKey, exposure: ArrivingExposure, info: ExposureInfo) -> bool:
+        """Return whether a batch that is no longer planned has another image type, and all its raws were read again."""
+        if reads_guider_files(key.pipeline):
+            return False
+        state = await self._job_queue.state(key)
+        if state is not None and state.image_type == info.image_type:
+            return False
+
+        stored = await self._batches.load_stored(key)
+        has_same_type = stored.summary is not None and stored.summary.image_type == info.image_type
+        return not has_same_type and all((detector, False) in exposure.raws for detector in stored.results)
+
+    def _plan_batches(
+        self, exposure: ArrivingExposure, info: ExposureInfo, choice: ProcessingChoice
+    ) -> list[BatchPlan]:
         return plan_batches(
-            exposure.raws.values(),
+            exposure.list_raws_as(info.image_type),
             camera=self._camera,
             registry=self._registry,
             expected=expected_detectors(self._camera, read_out_names=exposure.read_out_names),
@@ -246,35 +274,24 @@ class FanOut:
             **exposure.exclusions.metadata,
         }
 
-    async def _post(self, to_post: ExposureToPost, plan: BatchPlan) -> PostReceipt | None:
-        """Enqueue one batch, or add to it. Return None if an earlier head has finished it."""
-        exposure = to_post.exposure
-        stored = StoredBatch({}, None)
-        if exposure.list_finished_before(plan.pipeline):
-            stored = await self._batches.load_stored(to_post.make_key(plan))
+    async def _post(self, to_post: ExposureToPost, plan: BatchPlan) -> None:
+        """Enqueue one batch, or add to it, unless an earlier head has finished it."""
+        exposure, key = to_post.exposure, to_post.make_key(plan)
+        stored, min_version = StoredBatch({}, None), 0
+        if revision := to_post.changes.revision:
+            min_version = await self._job_queue.execute(remove_outdated_batch, key, revision=revision)
+        if revision or exposure.list_finished_before(plan.pipeline):
+            stored = await self._batches.load_stored(key)
         if to_post.is_done(plan, stored):
-            return None
+            return
 
-        spec = to_post.make_spec(plan, load_pipeline(plan.pipeline, self._registry), stored)
-        receipt = await self._batches.enqueue(spec)
-        _log_post(spec, receipt)
+        pipeline = load_pipeline(plan.pipeline, self._registry)
+        spec = to_post.make_spec(plan, pipeline, stored, min_version=min_version)
+        _log_post(spec, await self._batches.enqueue(spec))
 
         exposure.expected_by_pipeline[plan.pipeline] = plan.expected
         if exposure.read_out_names is not None:
-            await self._job_queue.expect(spec.key, plan.expected)
-        return receipt
-
-    def _reprocess_replacements(self, to_post: ExposureToPost, plan: BatchPlan) -> set[str]:
-        """Have the raws that replace those of an existing batch processed, and return their URIs."""
-        replacements = to_post.find_replacements(plan)
-        self._replaced_raw_reprocessor.add(
-            to_post.make_key(plan),
-            replacements,
-            day_obs=to_post.info.day_obs,
-            info=to_post.metadata,
-            is_retaken=not to_post.exposure.non_retake_uris.issuperset(replacements.values()),
-        )
-        return set(replacements.values())
+            await self._job_queue.expect(key, plan.expected)
 
     async def _recover_history(self, exposure: ArrivingExposure, info: ExposureInfo) -> None:
         """Look up which results an exposure already has, and its stamp. A guider's header has no time for one."""
@@ -309,43 +326,14 @@ class FanOut:
             now=datetime.now(UTC) - timedelta(seconds=time.monotonic() - exposure.first_arrival_s),
         )
 
-    def _record_enqueued_raws(
-        self,
-        exposure: ArrivingExposure,
-        enqueued_record: EnqueuedRawsRecord,
-        pipelines: list[str],
-        uris_to_reprocess: set[str],
-    ) -> None:
-        """Record the enqueued raws. Replacements are recorded only after the job queue has accepted their jobs."""
-        exposure_id = exposure.exposure_id
-        replacement_versions = {
-            raw_key: version
-            for raw_key, version in exposure.unrecorded_versions.items()
-            if version.uri in uris_to_reprocess
-        }
-
-        def record(pipeline_names: list[str], versions: dict[RawKey, RawVersion]) -> None:
-            enqueued_record.add(pipeline_names, versions)
-            self._enqueued_raws.write_soon(exposure_id, enqueued_record)
-
-        record(
-            pipelines,
-            {
-                raw_key: version
-                for raw_key, version in exposure.unrecorded_versions.items()
-                if raw_key not in replacement_versions
-            },
-        )
-        if replacement_versions:
-            self._replaced_raw_reprocessor.call_when_queued(exposure_id, lambda: record([], replacement_versions))
-        exposure.unrecorded_versions.clear()
-        exposure.replacement_uris.clear()
-        exposure.non_retake_uris.clear()
-
     async def _get_choice(self, exposure: ArrivingExposure, info: ExposureInfo) -> ProcessingChoice:
-        """Return the detectors and pipelines for an exposure. They are chosen at the first raw that has its type."""
+        """Return the detectors and pipelines for an exposure. They are chosen once for each image type that it has."""
         had_only_guiders = exposure.enqueued_info is not None and exposure.enqueued_info.is_anonymous_guider
-        if exposure.choice is None or (had_only_guiders and not info.is_anonymous_guider):
+        if (
+            exposure.choice is None
+            or (had_only_guiders and not info.is_anonymous_guider)
+            or exposure.has_other_type(info)
+        ):
             header = exposure.main_raw.header if exposure.main_raw else {}
             exclusions = exposure.exclusions = await self._batches.excluded_at(info.begin)
             exposure.choice = await self._chooser.choose(

@@ -31,7 +31,6 @@ from rapid.head.decide import GatherTimeouts
 from rapid.head.exposures import EnqueuedRawsStore
 from rapid.head.fan_out import MAX_BACKOFF_S, FanOut
 from rapid.head.metrics import HeadMetrics
-from rapid.head.replaced_raws import ReplacedRawReprocessor
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.head.services.registry import SERVICES
 from rapid.stores.results.newest import read_latest_summaries
@@ -179,7 +178,6 @@ class Head:
             max_age_s=self._settings.alerts.max_exposure_age_s if self._settings.alerts else None,
             history=await asyncio.to_thread(read_latest_summaries, self._results, self._camera.name),
         )
-        replaced_raw_reprocessor = ReplacedRawReprocessor(self._camera, self._job_queue, self._results)
         fan_out = FanOut(
             context.batches,
             self._raw_source,
@@ -188,17 +186,11 @@ class Head:
             chooser=chooser,
             camera_clock=camera_clock,
             requests=context.open_requests,
-            replaced_raw_reprocessor=replaced_raw_reprocessor,
             enqueued_raws=self._enqueued_raws,
             batch_wait_s=self._batch_wait_s,
             metrics=self._metrics,
         )
         tasks = {"arrivals": asyncio.create_task(fan_out.run(arrivals))}
-        for name, run in (
-            ("replaced raws", replaced_raw_reprocessor.run),
-            ("record of enqueued raws", self._enqueued_raws.run),
-        ):
-            tasks[name] = asyncio.create_task(_restart_after_outages(name, run))
         for service in services:
             work = _restart_after_outages(service.name, service.run) if service.restarts_after_outage else service.run()
             tasks[service.name] = asyncio.create_task(work)

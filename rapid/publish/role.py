@@ -346,6 +346,9 @@ class Publisher:
         )
         if summary is not None:
             self._publish(summary)
+        elif self._rubintv is not None:  # It was for a wrong image type, and the right pipeline follows.
+            for night in self._rubintv.nights.values():
+                night.remove(key.exposure_id, key.pipeline)
 
     def _publish(self, summary: ExposureSummary) -> None:
         self._newest_day_obs = max(self._newest_day_obs or 0, summary.day_obs)

@@ -131,6 +131,7 @@ def night_report(
         ],
         comments=comments,
         flags=collect_flags(comments),
+        kept={summary.exposure: summary.kept_note for summary in night.exposures if summary.kept_note},
     )
 
 

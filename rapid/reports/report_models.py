@@ -90,6 +90,7 @@ class NightReport(NightDigest):
     calibrations: list[CalibVerdict]
     comments: list[LogEntry]
     flags: dict[int, Flag]
+    kept: dict[int, str] = Field(default_factory=dict, description="Why exposures keep earlier results, by their ids.")
 
     @property
     def title(self) -> str:
@@ -134,6 +135,10 @@ class NightReport(NightDigest):
             warnings.append(f"The master {join_with_and(names)} failed the verification.")
         if n_incomplete := self.n_failed + self.n_partial:
             warnings.append(f"Results are missing for {pluralize(n_incomplete, 'exposure')}.")
+        if self.kept:
+            names = join_with_and([self.names[exposure_id] for exposure_id in self.kept][:MAX_ALERTS_NAMED])
+            count = pluralize(len(self.kept), "exposure")
+            warnings.append(f"Earlier results are kept for {count}, such as {names}. {next(iter(self.kept.values()))}")
         if self.quarantined:
             warnings.append(
                 f"{pluralize(len(self.quarantined), 'file')} could not be used, such as {self.quarantined[0]}"

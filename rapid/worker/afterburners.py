@@ -10,6 +10,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
 from rapid.errors import PayloadRetryError
 from rapid.stores.calibs.store import CalibStore, PinnedCalibs
+from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.messages import ChildReply
 from rapid.worker.product_writer import ProductWriter
@@ -31,23 +32,26 @@ class AfterburnerJobs:
         """Measure what an afterburner adds, and write its products."""
         base_pipeline = base_pipeline_name(pipeline.name)
         raw = self.raws.read(job, camera)
-        calibs = self._find_calibs(job, base_pipeline)
+        base = self._find_base_result(job, base_pipeline)
+        calibs = PinnedCalibs(self.calibs, self.results, job.camera, base.provenance.calibs)
 
         prepared = self.runner.prepare(raw, pipeline=pipeline, camera=camera, calibs=calibs)
         run = run_afterburner(self.runner, prepared, run_label=job.batch.run)
+        if run.result.raw_revision == base.raw_revision:  # Its file may have been solved or compressed since.
+            run.result.provenance.raw_sha256 = base.provenance.raw_sha256
 
         self.products.write(run, provenance_kind="afterburner_provenance")
         return ChildReply(result=run.result, joins=base_pipeline)
 
-    def _find_calibs(self, job: Job, pipeline: str | None) -> PinnedCalibs:
-        """Return the calibs of the result that an afterburner extends, so that it measures the same image."""
+    def _find_base_result(self, job: Job, pipeline: str | None) -> DetectorResult:
+        """Return the result that an afterburner extends. With its calibs, it measures the same image."""
         base_results = self.results.results(
             job.batch.exposure_id, camera=job.camera, run=job.batch.run, pipeline=pipeline, detector=job.detector
         )
         if not base_results:
             message = f"no {pipeline} of exposure {job.batch.exposure_id} detector {job.detector} to add to"
             raise PayloadRetryError(message, exposure=job.batch.exposure_id, detector=job.detector)
-        return PinnedCalibs(self.calibs, self.results, job.camera, base_results[0].provenance.calibs)
+        return base_results[0]
 
 
 def run_afterburner(runner: PipelineRunner, prepared: PreparedRun, *, run_label: str = PROMPT) -> PipelineRun:

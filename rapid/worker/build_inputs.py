@@ -1,6 +1,6 @@
 """Find the exposures that one detector's build may combine. Exclusions may have changed since it was enqueued."""
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 from rapid.board.dispatch.models import Job
@@ -15,20 +15,15 @@ from rapid.stores.results.store import ResultsStore
 
 @dataclass(frozen=True)
 class BuildInputs:
-    """The results and raws of a build's usable exposures, and the reasons for leaving out the others, by exposure id."""
+    """The results of a build's usable exposures, and the reasons for leaving out the others, by exposure id."""
 
     results: dict[int, DetectorResult]
-    uris: dict[int, str]
     skipped: dict[int, str]
 
-    def find_exposure(self, uri: str) -> int | None:
-        """Return the usable exposure that has a raw."""
-        return {other: exposure_id for exposure_id, other in self.uris.items()}.get(uri)
-
-    def at(self, uris: dict[int, str]) -> "BuildInputs":
-        """Return the inputs whose raws were found at some URIs."""
-        gone = {exposure_id: "its raw is gone" for exposure_id in self.results if exposure_id not in uris}
-        return BuildInputs({exposure_id: self.results[exposure_id] for exposure_id in uris}, uris, self.skipped | gone)
+    def without(self, gone: Collection[int]) -> "BuildInputs":
+        """Return the inputs less those whose raws are gone."""
+        results = {exposure_id: result for exposure_id, result in self.results.items() if exposure_id not in gone}
+        return BuildInputs(results, self.skipped | dict.fromkeys(gone, "its raw is gone"))
 
 
 class BuildInputFinder:
@@ -58,8 +53,7 @@ class BuildInputFinder:
             else:
                 usable[exposure_id] = results[0]
 
-        uris = {exposure_id: result.provenance.raw for exposure_id, result in usable.items()}
-        return BuildInputs(usable, uris, skipped)
+        return BuildInputs(usable, skipped)
 
     def find_excluded_amps(self, camera: Camera, info: ExposureInfo) -> Mapping[str, str]:
         """Return the amps that are excluded in one input, with the reason."""

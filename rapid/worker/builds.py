@@ -12,20 +12,21 @@ from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_t
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.errors import PayloadError
+from rapid.outside.arrival.raw_locator import RawLocator
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.build_inputs import BuildInputFinder, BuildInputs
 from rapid.worker.messages import ChildReply
 from rapid.worker.new_calibs import CalibRegistrar
 from rapid.worker.product_writer import ProductWriter
-from rapid.worker.raw_reader import RawGoneError, RawReader, read_raw_of_result
+from rapid.worker.raw_errors import RawGoneError, RawMissingError, RawRemovedError
+from rapid.worker.raw_reader import RawReader, read_known_raw
 from rapid.worker.run import (
     ExcludedAmpsLookup,
     PipelineRun,
     PipelineRunner,
     PreparedRun,
     RawInput,
-    RawUnavailableError,
     make_frame,
     run_payloads,
 )
@@ -50,38 +51,32 @@ class BuildJobs:
     def run(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
         """Combine the inputs of a job, and register the calib. A first build does without raws that are gone."""
         inputs = BuildInputFinder(self.results).find(job, camera)
-        try:
-            return self._combine(job, pipeline, camera, inputs)
-        except RawUnavailableError as error:
-            if not self.raws.is_gone(error):
-                raise
-            uris = self._locate(inputs, camera)
-            if len(uris) < len(inputs.results) and self.raws.find_stored_results(job):
-                raise RawGoneError("the raw of an input is gone") from error  # Fewer would make a worse calib.
-            if not uris:
-                raise  # Their disk may come back.
-
-        newest_uri = uris[max(uris, key=job.inputs.index)]
-        return self._combine(job.model_copy(update={"raw_uri": newest_uri}), pipeline, camera, inputs.at(uris))
-
-    def _locate(self, inputs: BuildInputs, camera: Camera) -> dict[int, str]:
-        """Return the present URIs of the raws that can still be found, by exposure id."""
         locator = self.raws.make_locator(camera)
-        uris = {}
-        for exposure_id, result in inputs.results.items():
-            try:
-                uris[exposure_id] = read_raw_of_result(locator, result).uri
-            except RawUnavailableError as error:
-                if not self.raws.is_gone(error):
-                    raise
-        return uris
+        try:
+            return self._combine(job, pipeline, camera, inputs, locator)
+        except RawMissingError:
+            gone = [exposure_id for exposure_id, result in inputs.results.items() if not _read(locator, result)]
 
-    def _combine(self, job: Job, pipeline: Pipeline, camera: Camera, inputs: BuildInputs) -> ChildReply:
+        if len(gone) == len(inputs.results):
+            raise self.raws.explain_loss(job)
+        if gone and self.raws.find_stored_results(job):
+            raise RawGoneError("the raw of an input is gone")  # Fewer would make a worse calib.
+        return self._combine(job, pipeline, camera, inputs.without(gone), locator)
+
+    def _combine(
+        self, job: Job, pipeline: Pipeline, camera: Camera, inputs: BuildInputs, locator: RawLocator
+    ) -> ChildReply:
         get_excluded_amps = partial(BuildInputFinder(self.results).find_excluded_amps, camera)
+        loaders: dict[int, Callable[[], RawInput]] = {
+            exposure_id: partial(_require, locator, result) for exposure_id, result in inputs.results.items()
+        }
+        if not loaders:
+            raise PayloadError(f"no exposure is left to build from ({_describe_skipped(inputs.skipped)})")
 
         # A detector that lacks the last exposure of a series is built from its newest one.
-        newest_raw = self.raws.read(job, camera, exposure_id=inputs.find_exposure(job.raw_uri))
-        loaders = self._make_loaders(inputs, newest_raw, camera)
+        newest_id = list(loaders)[-1]
+        newest_raw = loaders[newest_id]()
+        loaders[newest_id] = lambda: newest_raw
 
         prepared = self.runner.prepare(newest_raw, pipeline=pipeline, camera=camera)
         run = run_build(
@@ -98,16 +93,6 @@ class BuildJobs:
         self.registrar.register(run, pipeline, combined, get_excluded_amps=get_excluded_amps)
         return ChildReply(result=run.result)
 
-    def _make_loaders(self, inputs: BuildInputs, newest_raw: RawInput, camera: Camera) -> RawLoaders:
-        locator = self.raws.make_locator(camera)
-
-        def load(result: DetectorResult) -> RawInput:
-            if result.exposure == newest_raw.exposure_id:
-                return newest_raw
-            return read_raw_of_result(locator, result)
-
-        return {exposure_id: partial(load, result) for exposure_id, result in inputs.results.items()}
-
     def _move_to_batch(self, result: DetectorResult, job: Job) -> DetectorResult:
         """Return a result with the exposure of its batch, so that the calibs of all detectors form one set."""
         exposure_id = job.batch.exposure_id
@@ -123,6 +108,16 @@ class BuildJobs:
                 "begin": next(filter(None, starts), result.begin),
             }
         )
+
+
+def _read(locator: RawLocator, result: DetectorResult) -> RawInput | None:
+    return read_known_raw(locator, locator.describe([result])[0])
+
+
+def _require(locator: RawLocator, result: DetectorResult) -> RawInput:
+    if (raw := _read(locator, result)) is None:
+        raise RawRemovedError(f"the raw of exposure {result.exposure} is gone")
+    return raw
 
 
 def run_build(
@@ -175,6 +170,10 @@ def _check_is_alike(info: ExposureInfo, *, newest: ExposureInfo) -> None:
         raise PayloadError(f"exposure {info.exposure_id} and the newest one were not calibrated alike (CALSTAT)")
 
 
+def _describe_skipped(reasons: Mapping[int, str]) -> str:
+    return "; ".join(f"{exposure_id}: {reason}" for exposure_id, reason in reasons.items())[:MAX_REASONS_LENGTH]
+
+
 def _describe_inputs(run: PipelineRun, inputs: BuildInputs) -> DetectorResult:
     """Return the result of a build with the checksums of all inputs, and with what it has left out."""
     result = run.result
@@ -187,8 +186,7 @@ def _describe_inputs(run: PipelineRun, inputs: BuildInputs) -> DetectorResult:
 
     metrics = dict(result.metrics)
     if skipped := inputs.skipped | run.frame.skipped_inputs:
-        reasons = "; ".join(f"{exposure_id}: {reason}" for exposure_id, reason in skipped.items())
         metrics["n_inputs_excluded"] = len(skipped)
-        metrics["inputs_excluded"] = reasons[:MAX_REASONS_LENGTH]
+        metrics["inputs_excluded"] = _describe_skipped(skipped)
 
     return result.model_copy(update={"provenance": provenance, "amps": result.amps | excluded_amps, "metrics": metrics})

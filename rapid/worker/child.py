@@ -29,7 +29,7 @@ from payloads.kernel import watch_compilations
 from rapid.base.runtime.descendants import end_new_descendants
 from rapid.base.runtime.line_process import open_reply_pipe
 from rapid.base.runtime.scratch import prefer_scratch_folder
-from rapid.board.dispatch.models import Job
+from rapid.board.dispatch.models import PROMPT, Job
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import Pipeline
@@ -48,6 +48,7 @@ from rapid.stores.retention.ledger import FileLedger
 from rapid.worker.afterburners import AfterburnerJobs
 from rapid.worker.builds import BuildJobs
 from rapid.worker.job_errors import describe_error
+from rapid.worker.kept_grades import check_grade_is_kept
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload
 from rapid.worker.new_calibs import CalibRegistrar
 from rapid.worker.preloads import PreloadedVisits
@@ -99,8 +100,10 @@ class ChildWorker:
         return self._run_by_kind[pipeline.job_kind](job, pipeline, camera)
 
     def _process_raw(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
-        raw = self._raws.read_or_find(job, camera)
+        raw = self._raws.read(job, camera)
         run = self.runner.run(raw, pipeline=pipeline, camera=camera, run_label=job.batch.run)
+        if job.batch.run == PROMPT:
+            check_grade_is_kept(run.result, partial(self._raws.find_stored_results, job))
         self._writer.write(run)
 
         if pipeline.verifies:

@@ -24,10 +24,11 @@ from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.base.runtime.tasks import cancel, run_unless_set, run_until_first_ends
 from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import Job, Priority, WorkerMode, WorkerSpec
+from rapid.board.dispatch.models import PROMPT, Job, Priority, WorkerMode, WorkerSpec
 from rapid.definitions.camera.models import Camera
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.stores.results.afterburner import AfterburnerMergeError
+from rapid.stores.results.due_batches import DueBatchStore
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.children import PayloadChildren
@@ -38,6 +39,7 @@ from rapid.worker.orders import OrderListener
 from rapid.worker.pace import CLAIM_WINDOW_S, ClaimSizer, JobTimer
 from rapid.worker.preload import Preloader
 from rapid.worker.process import ChildDiedError
+from rapid.worker.raw_errors import RawGoneError, RawRemovedError
 
 log = structlog.get_logger()
 
@@ -299,6 +301,18 @@ class Worker:
 
     async def _report_failure(self, job: Job, error: dict[str, Any]) -> None:
         state = await _retry_while_leased(job, lambda: self._job_queue.fail(job, error))
+        is_missed = error.get("code") in {RawGoneError.code, RawRemovedError.code} and "raw_uri" in error
+        if is_missed and state != "queued" and job.batch.run == PROMPT:
+            await asyncio.to_thread(
+                DueBatchStore(self._results.engine).put_missed_job,
+                camera=job.camera,
+                exposure=job.batch.exposure_id,
+                run=job.batch.run,
+                pipeline=job.batch.pipeline,
+                detector=job.detector,
+                raw_uri=job.raw_uri,
+            )
+
         if error.get("retry") == Retry.IGNORE:
             log.info("job ended without a new result", message=error.get("message"))
             return

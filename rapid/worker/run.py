@@ -13,7 +13,6 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import cached_property
-from typing import Any
 
 import rapid
 from payloads.close_ups.measure import add_close_ups
@@ -23,13 +22,14 @@ from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.exposure.formats import choose_format
-from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.metric_values import convert_metrics
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.definitions.pipeline.store import choose_pipeline
-from rapid.errors import MisnamedRawError, NotFoundError, RapidError, Retry, Store, StoreError
+from rapid.errors import MisnamedRawError, NotFoundError
 from rapid.stores.results.models import DetectorResult, Provenance
+from rapid.worker.raw_errors import RawRemovedError
 from rapid.worker.registry import make_payloads, resolved_hash
 from rapid.worker.resource_usage import ResourceUsage, read_memory_mb, reset_peak_memory
 
@@ -41,38 +41,24 @@ ExcludedAmpsLookup = Callable[[ExposureInfo], Mapping[str, str]]
 """Function that returns the amps of a detector that are excluded in an exposure, with the reason."""
 
 
-class RawUnavailableError(RapidError):
-    """A raw was moved or cannot be read. Its disk may come back, or the head process may find its new location."""
-
-    retry = Retry.WAIT
-
-    def __init__(self, cause: RapidError, uri: str) -> None:
-        super().__init__(cause.message, raw_uri=uri, **({"store": Store.RAWS} if isinstance(cause, StoreError) else {}))
-        self._cause_code = cause.code
-
-    @classmethod
-    def replaced(cls, uri: str, exposure_id: int | None) -> "RawUnavailableError":
-        """Return the error for a file that is no longer the raw of an exposure."""
-        return cls(NotFoundError("raw of exposure", exposure_id, advice=f"{uri} is gone, or another exposure now"), uri)
-
-    @property
-    def is_missing(self) -> bool:
-        """Whether its store has answered that it is not there."""
-        return self._cause_code == NotFoundError.code
-
-    def to_dict(self) -> dict[str, Any]:
-        """Return the fields of the error, with the code of its cause."""
-        return {**super().to_dict(), "code": self._cause_code}
-
-
 @dataclass(frozen=True)
 class RawInput:
-    """The bytes of a raw and its URI, and the exposure and detector that it must be, if they are known."""
+    """The bytes of a raw and its URI, and the exposure and detector that it must be, if they are known.
+
+    Attributes
+    ----------
+    revision
+        See `rapid.stores.results.raw_changes`.
+    image_type
+        The type on which the headers of the exposure's detectors have voted, in place of this raw's own.
+    """
 
     uri: str
     data: bytes
     exposure_id: int | None = None
     detector: int | None = None
+    revision: int = 0
+    image_type: ImageType | None = None
 
     @cached_property
     def sha256(self) -> str:
@@ -112,7 +98,7 @@ def _check_identity(raw: RawInput, info: ExposureInfo) -> None:
             f"{extract_file_name(raw.uri)} has the header of {info.obs_id} and {info.detector_name}: "
             "give it that name, or replace it by the right file"
         )
-    raise RawUnavailableError.replaced(raw.uri, raw.exposure_id)  # The camera has reused the file's name.
+    raise RawRemovedError(f"its raw is gone, and {extract_file_name(raw.uri)} is another exposure now")
 
 
 def make_frame(
@@ -128,6 +114,8 @@ def make_frame(
     raw_file = choose_format(raw.uri, camera).read(raw.data, uri=raw.uri, camera=camera)
     info = raw_file.info
     _check_identity(raw, info)
+    if raw.image_type not in {None, info.image_type} and not info.is_guider:
+        info = info.model_copy(update={"image_type": raw.image_type})
     camera = camera_in_mode(camera or load_camera(info.camera), info.readout_mode)
     detector = camera.detector(info.detector, physical_type=raw_file.ccd_type if camera.variants else None)
     if detector is None:
@@ -300,6 +288,7 @@ class PipelineRunner:
             amps={amp: convert_metrics(values) for amp, values in frame.amps.items()},
             areas=frame.areas,
             calib_trials=frame.calib_trials,
+            raw_revision=prepared.raw.revision,
             timings={name: round(value, 6) for name, value in timings.items()},
             resources={
                 **read_memory_mb(),

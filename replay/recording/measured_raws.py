@@ -31,7 +31,7 @@ def match_measured_raws(collected: CollectedNight, summaries: list[ExposureSumma
         for raw in locator.list_measured(exposure):
             file = locator.locate(raw) or ""
             listed = by_uri.get(raw.uri_in(file)) or by_file.get(file)
-            if listed is None or listed.info is None:
+            if listed is None or listed.info is None or raw.result is None:
                 gone.append(raw.file)
                 continue
             result = raw.result

@@ -30,6 +30,8 @@ class Stage(StrEnum):
     SETTLING = "settling"
     DELIVERY = "delivery"
     PLUGINS = "plugins"
+    RECORDS = "records"
+    """A role reads stored results."""
     BACKGROUND = "background"
     """Any other task, whose errors count only as evidence about the database."""
 

@@ -23,6 +23,10 @@ PROMPT = "prompt"
 """The name of the run in which the night's exposures are regularly processed."""
 
 
+WITHDRAWN_KEY = "is_withdrawn"
+"""Marks the event ``products_added`` of a batch whose stored results were deleted, wholly or in part."""
+
+
 class BatchKey(JobKindMixin, FrozenModel):
     """Identity of a batch."""
 
@@ -164,7 +168,6 @@ class Job(FrozenModel):
     time_limit_ms: int
     posted_ms: int = Field(description="Redis time at which it was enqueued.")
     claimed_ms: int = Field(description="Redis time of the claim.")
-    replaced_ms: int | None = Field(default=None, description="Redis time at which its batch last got replaced raws.")
     config: dict[str, Any] = Field(default_factory=dict)
     inputs: tuple[int, ...] = ()
     mode: WorkerMode = Field(default=WorkerMode.CONSUMING, description="Worker mode at the time of the claim.")

@@ -1,4 +1,4 @@
-"""Change an existing batch of jobs, because a calibration was bad, a raw was replaced or moved, or Redis lost results.
+"""Change an existing batch of jobs, because a calibration was bad, a raw has changed, or Redis lost results.
 
 The other detectors do not change. If the batch has expired from Redis, the caller enqueues it again, with the stored
 results of the other detectors (`BatchSpec.finished`).
@@ -9,11 +9,10 @@ raw files that arrived late or were repaired. The results database still has tho
 
 from collections.abc import Mapping
 from enum import Enum
-from typing import Any
 
 from rapid.board.dispatch.library import call_function
 from rapid.board.dispatch.models import BatchKey
-from rapid.board.dispatch.redis_operation import RedisOperation, to_json
+from rapid.board.dispatch.redis_operation import Command, RedisOperation, to_json
 from rapid.stores.results.models import Scalar
 
 
@@ -49,24 +48,31 @@ def redo(prefix: str, key: BatchKey, raws: Mapping[int, str]) -> RedisOperation[
     return _call_function(prefix, "redo", key, raws)
 
 
-def process_replaced(
-    prefix: str, key: BatchKey, raws: Mapping[int, str], *, info: Mapping[str, Any]
-) -> RedisOperation[int | RedoSkipped]:
-    """Process detectors again whose raws were replaced, because the exposure was taken again under the same id.
+def remove_outdated_batch(prefix: str, key: BatchKey, *, revision: int | None = None) -> RedisOperation[int]:
+    """Remove a batch with all its jobs. With ``revision``, do so only if it is for an earlier revision of the raws.
 
-    The jobs are queued as current jobs, behind those of newer exposures, and not as backlog. See also `redo`.
-
-    Parameters
-    ----------
-    info
-        The exposure's metadata, from the new raws.
+    Returns
+    -------
+    version
+        The last version of a summary that it has made or begun; 0 if it is unknown or stays.
     """
-    return _call_function(prefix, "take_again", key, raws, to_json(dict(info)))
+    return int((yield call_function("remove_outdated", prefix, key.id, revision or "")))
 
 
-def move_raws(prefix: str, key: BatchKey, raws: Mapping[int, str]) -> RedisOperation[int | RedoSkipped]:
-    """Correct the URIs of moved raws, and return the number of corrected jobs. Raises like `redo`."""
-    return _call_function(prefix, "move_raws", key, raws)
+def discard_jobs(prefix: str, key: BatchKey, detector: int | None) -> RedisOperation[int]:
+    """Fail the open job of a detector, or with None those of a whole batch; return their number."""
+    return int((yield call_function("discard", prefix, key.id, "" if detector is None else detector)))
+
+
+def list_delayed_jobs(prefix: str) -> RedisOperation[list[str]]:
+    """Return the ids of the jobs that wait for another attempt."""
+    timers = yield Command(("ZRANGE", f"{prefix}timers", 0, -1))
+    return sorted(timer.decode()[1:] for timer in timers if timer.startswith(b"R"))
+
+
+def request_summary(prefix: str, key: BatchKey) -> RedisOperation[bool]:
+    """Have a batch summarised again once its jobs have ended; return False if it is unknown."""
+    return bool((yield call_function("regather", prefix, key.id)))
 
 
 def _call_function(

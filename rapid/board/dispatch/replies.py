@@ -53,7 +53,6 @@ def decode_jobs(message: bytes) -> tuple[Job, ...]:
         "time_limit_ms": spec["time_limit_ms"],
         "posted_ms": claim["posted_ms"],
         "claimed_ms": claim["claimed_ms"],
-        "replaced_ms": claim.get("replaced_ms"),
         "config": spec["config"],
         "inputs": tuple(spec["inputs"]),
         "mode": WorkerMode(claim.get("mode", WorkerMode.CONSUMING)),

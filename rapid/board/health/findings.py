@@ -28,7 +28,7 @@ class FindingKind(StrEnum):
     STUCK_JOBS = "stuck_jobs"
     STUCK_NIGHTS = "stuck_nights"
     SERVICE = "service"
-    """A destination, a receiver or a plugin fails."""
+    """A destination, a receiver or a plugin fails, or a stored row is damaged."""
 
     @property
     def stops_verdicts(self) -> bool:
@@ -45,6 +45,7 @@ KINDS: dict[str, FindingKind] = {
     Stage.SETTLING: FindingKind.STUCK_NIGHTS,
     Stage.DELIVERY: FindingKind.SERVICE,
     Stage.PLUGINS: FindingKind.SERVICE,
+    Stage.RECORDS: FindingKind.SERVICE,
 }
 EFFECTS: dict[str, str] = {
     Stage.START: "A role cannot start",
@@ -55,6 +56,7 @@ EFFECTS: dict[str, str] = {
     Stage.SETTLING: "Grades cannot be renewed",
     Stage.DELIVERY: "Results do not reach {source}",
     Stage.PLUGINS: "The {source} does not work",
+    Stage.RECORDS: "A stored result is damaged",
     Store.REDIS: "Redis fails, so no image is processed",
     Store.RESULTS: "The results store fails, so no image gets a verdict",
 }
@@ -64,10 +66,11 @@ ACTIONS: dict[str, str] = {
     Store.RAWS: "Check the folder or bucket of the raws, and the key or the permission to read it.",
     Store.PRODUCTS: "Check the folder or bucket of the products, its room, and the key or the permission to write it.",
     Store.CALIBS: "Check the folder of the calibs.",
-    Stage.JOBS: "Remove that cause. Jobs that are waiting then go on by themselves.",
+    Stage.JOBS: "Remove that cause. Jobs that are waiting then go on by themselves; `rapid jobs discard` ends one.",
     Stage.SETTLING: "Live verdicts go on. Call support before you use the reports or keepers of these nights.",
     Stage.DELIVERY: "Check that service. What it lacks is sent when it is back.",
     Stage.PLUGINS: "Check what it needs, or correct or uninstall its package.",
+    Stage.RECORDS: "Check the disk of the database, and restore the row from a backup.",
 }
 
 
@@ -135,7 +138,7 @@ def is_fault(report: StageReport) -> bool:
     """Return whether a report is one of a fault, and not of work that takes its time."""
     if report.stage == Stage.BACKGROUND and report.source != Store.RESULTS:
         return False
-    if report.stage in {Stage.PLUGINS, Stage.SETTLING}:  # Their failures are not retried at once.
+    if report.stage in {Stage.PLUGINS, Stage.RECORDS, Stage.SETTLING}:  # Their failures are not retried at once.
         return bool(report.error)
     return report.waited_s >= (MIN_FAILING_S if report.error else MIN_STALL_S)
 

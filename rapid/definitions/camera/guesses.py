@@ -6,6 +6,9 @@ from dataclasses import dataclass
 GUESS_MARKER = "# ?"
 """Marks a line of a definition whose value is not from the headers."""
 
+WRITTEN_MARKER = "# Written from the header of"
+"""Begins a definition that was made from raws."""
+
 
 @dataclass(frozen=True)
 class GuessedValue:

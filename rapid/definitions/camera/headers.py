@@ -158,10 +158,11 @@ class HeaderKeys(FrozenModel):
     )
     day_obs: TimeKey | None = Field(default=None, description="Date of the evening on which the night started.")
     seq_num: HeaderKey | None = Field(default=None, description="Number of the exposure within its night.")
-    number_by: Literal["header", "time"] | None = Field(
+    number_by: Literal["header", "counter", "time"] | None = Field(
         default=None,
         description="Source of the sequence number. With 'time', a raw without one gets the second of the observing day, "
-        "or the next free number in a faster series. This is the default for the presets maxim, nina and ascom.",
+        "or the next free number in a faster series. This is the default for the presets maxim, nina and ascom. "
+        "With 'counter', `seq_num` may restart, so a number that repeats is another exposure and no retake.",
     )
     skip_stacks: bool = Field(
         default=False,

@@ -21,7 +21,7 @@ from rapid.base.text.known_names import find_closest
 from rapid.base.text.site_files import is_yaml_name, list_yaml_files, read_table, read_text, read_yaml
 from rapid.base.text.typed_values import find_misreading
 from rapid.base.text.validation_errors import describe_file_error, locate_first_error
-from rapid.definitions.camera.guesses import GuessedValue, find_guesses
+from rapid.definitions.camera.guesses import WRITTEN_MARKER, GuessedValue, find_guesses
 from rapid.definitions.camera.packaged import PACKAGED
 from rapid.errors import ConfigurationError, NotFoundError
 
@@ -101,9 +101,17 @@ def _find_base(name: str, path: Path) -> Path:
     )
 
 
+def _mark_guessed_counter(headers: Any, path: Path) -> None:
+    """Add ``number_by`` to a definition that version 0.7.0 or older has made from raws, and whose counter it has guessed."""
+    has_counter = isinstance(headers, dict) and "seq_num" in headers and headers.get("preset") not in {"rubin", "decam"}
+    if has_counter and read_text(path).startswith(WRITTEN_MARKER):
+        headers.setdefault("number_by", "counter")
+
+
 def _read_definition(path: Path, depth: int = 0) -> "definition.CameraDefinition":
     document = _read_yaml(path, definition.CameraDefinition)
     document.setdefault("name", path.stem)
+    _mark_guessed_counter(document.get("headers"), path)
     base = document.pop("base", None)
     read_rows = _read_packaged_rows if path.parent == PACKAGED else _read_rows
     for field, row_model in (("detectors", definition.DetectorRow), ("amps", definition.AmpElectronicsRow)):

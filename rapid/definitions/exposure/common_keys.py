@@ -192,10 +192,9 @@ def _replace_zero_exposure_time(values: HeaderValues) -> dict[str, Any]:
 
 
 def _seq_num_from_counter(values: HeaderValues, is_mapped: bool) -> dict[str, Any]:
-    """Return SEQNUM as the last five digits of an exposure counter that is never reset; empty if there is no counter.
+    """Return SEQNUM as the last five digits of an exposure counter; empty if there is none.
 
-    EXPNUM is always such a counter. SEQNUM may restart with each sequence, so it is used only if the camera's definition
-    has mapped a key to it (``is_mapped``).
+    The counter is the key that the camera's definition names (``is_mapped``), or else EXPNUM.
     """
     exposure_counter = values.integer("SEQNUM") if is_mapped else values.integer("EXPNUM")
     return {} if exposure_counter is None else {"SEQNUM": exposure_counter % N_SEQ_NUMS}

@@ -88,11 +88,6 @@ def numbered_uri(file: str, seq_num: int) -> str:
     return f"{file}#seq={seq_num}"
 
 
-def has_assigned_number(uri: str) -> bool:
-    """Return whether a raw's sequence number comes from its URI instead of its header."""
-    return "seq=" in uri.removeprefix(split_uri(uri)[0])
-
-
 def stand_in_uri(uri: str, day_obs: int, seq_num: int) -> str:
     """Return the URI of a raw without a start time, with the given numbers in place of any earlier ones.
 

@@ -155,6 +155,17 @@ def has_id_from_time(info: ExposureInfo, camera: Camera) -> bool:
     )
 
 
+def has_guessed_counter(header: Mapping[str, Any], camera: Camera, name: RawName | None) -> bool:
+    """Whether an exposure's number comes from a key that may restart, because no person has said otherwise."""
+    keys, values = camera.headers, HeaderValues(header)
+    has_name = (name and name.exposure_id) or _OBS_ID.match(values.text("OBSID", "IMGNAME") or "")
+    if has_name or keys.preset in {"rubin", "decam"} or camera.translator != "lsst":
+        return False
+    if keys.seq_num is not None:
+        return keys.number_by == "counter"
+    return values.integer("EXPNUM", "SEQNUM") is not None
+
+
 def with_seq_num(info: ExposureInfo, seq_num: int, *, day_obs: int | None = None) -> ExposureInfo:
     """Return a copy of an exposure's metadata with another sequence number or day, and the ids that follow from them."""
     day_obs = day_obs or info.day_obs

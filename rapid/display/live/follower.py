@@ -19,7 +19,7 @@ from payloads.verdict.requirements import load_requirements
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.outage import Outage
 from rapid.board.dispatch.event_pace import EventThrottle
-from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind
+from rapid.board.dispatch.models import WITHDRAWN_KEY, BatchKey, BatchState, Event, EventKind
 from rapid.board.dispatch.redis_operation import stream_position
 from rapid.board.dispatch.replies import parse_key
 from rapid.definitions.exposure.arrival_stamp import find_newest_exposure, get_clock_epoch
@@ -129,7 +129,7 @@ class EventFollower:
                     outage.record_success()
                     if events:
                         await self._apply_events(events)
-                    if self._night.has_gone_back:
+                    if self._night.has_gone_back or any(event.data.get(WITHDRAWN_KEY) for event in events):
                         await self._rebuild_night()
                     if not self._is_summary_next(events):
                         await throttle.after(events)

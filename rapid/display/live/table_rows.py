@@ -22,6 +22,7 @@ from rapid.definitions.pipeline.store import find_pipeline_kind
 from rapid.definitions.pipeline_kinds import PipelineKind
 from rapid.display.headline import (
     AvailableRoles,
+    Headline,
     describe_missing_detectors,
     list_ccds_not_read_out,
     make_progress_headline,
@@ -91,6 +92,8 @@ def make_row(
         if stored and stored.verdict and summary.verdict and stored.verdict.judgement is not summary.verdict.judgement:
             note = f"This is the grade with hindsight. At the time, it was {stored.verdict.judgement.word}."
             headline = headline.model_copy(update={"also": [*headline.also, note]})
+        if summary.kept_note:
+            headline = _mark_as_kept(headline, summary.kept_note)
         if main_batch.image_type == ImageType.FOCUS.value and not (summary.verdict and summary.verdict.is_in_sweep):
             size_unit = "″" if camera is None or camera.has_pixel_scale else " px"
             headline = make_sweep_headline(headline, summary.metrics, summary.info, size_unit=size_unit)
@@ -156,6 +159,12 @@ def make_row(
         first_seen=live_exposure.first_seen,
         updated=live_exposure.updated,
     )
+
+
+def _mark_as_kept(headline: Headline, note: str) -> Headline:
+    qualifier = headline.qualifier or "kept"
+    changes = {"qualifier": qualifier, "word": f"{headline.grade} ({qualifier})", "is_plain": False}
+    return headline.model_copy(update=changes | {"reason": f"{headline.reason} {note}".strip()})
 
 
 def _drop_needless_notes(summary: ExposureSummary) -> Verdict | None:

@@ -7,7 +7,6 @@ because the job queue may still be counting them.
 from pathlib import Path
 
 from rapid.board.dispatch.models import BatchKey, GatherJob
-from rapid.gather.kept_results import keep_results
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -25,9 +24,9 @@ def repair_summary(
         return None
 
     stored_results = results.results_of(summary)
-    gather_job = _reconstruct_job(summary, stored_results)
-    if lost.isdisjoint(keep_results(gather_job, stored_results, earlier).finished):
-        return None  # The exposure was taken again.
+    is_retaken = any(other.metadata.begin != summary.metadata.begin for other in earlier)
+    if is_retaken or lost.isdisjoint(result.detector for result in stored_results):
+        return None
 
     from rapid.gather.summary_maker import SummaryMaker  # Commands settle nights too, and rarely need its kernels.
 
@@ -36,7 +35,7 @@ def repair_summary(
         repaired.products = summary.products | repaired.products
 
     maker = SummaryMaker(results, products, steps=(keep_additions,), requirements=requirements)
-    repaired = maker.make_summary(gather_job)
+    repaired = maker.make_summary(_reconstruct_job(summary, stored_results))
     if repaired.is_mosaic_pending:
         repaired.products |= maker.draw_pending_mosaics(repaired)
     return repaired

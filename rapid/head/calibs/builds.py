@@ -11,7 +11,6 @@ import structlog
 from rapid.board.dispatch.commands import MAX_RECENT
 from rapid.board.dispatch.event_feed import EVENT_READ_TIMEOUT_S
 from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind, JobQueueStatus
-from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.head.calibs.build_inputs import find_late_calibs, find_sequence_inputs
@@ -169,7 +168,7 @@ class CalibBuilder(LeaderService):
             return False
         inputs = await asyncio.to_thread(find_sequence_inputs, self._results, self._camera, sequence)
         raws = {detector: uri for detector, uri in inputs.raws.items() if detector in late_calibs_by_detector}
-        if await self._batches.redo(key, raws) is RedoSkipped.SUMMARY_IN_PROGRESS:
+        if raws and not await self._batches.repeat(key, raws, self._context.registry):
             return True  # the gather's summary event will trigger this check again
         self._rebuilt.add((*sequence.key, late_ids))
         log.info(

@@ -12,10 +12,8 @@ import structlog
 
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
-from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.calib_admission import COMPARED_KINDS
-from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -23,8 +21,8 @@ from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import find_pipeline_kind
 from rapid.definitions.pipeline_kinds import JobKind, PipelineKind
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
-from rapid.outside.arrival.inspect_file import read_stat_signature
 from rapid.stores.calibs.chooser import CalibChooser
+from rapid.stores.results.due_batches import DueBatchStore
 from rapid.stores.results.models import DetectorState
 from rapid.stores.results.night import iter_summaries
 
@@ -53,6 +51,7 @@ class LateCalibReprocessor:
         self._job_queue = batches.job_queue
         self._results = batches.results
         self._chooser = CalibChooser(batches.results)
+        self._due = DueBatchStore(batches.results.engine)
         self._pipelines = pipelines
         self._batches = batches
         self._first_night_to_check: int | None = None
@@ -94,7 +93,8 @@ class LateCalibReprocessor:
                 self._active_batches.discard(key)
         waiting = sorted(self._unchecked_batches - self._active_batches, key=lambda key: key.exposure_id, reverse=True)
         for key in waiting[:MAX_CHECKED_BATCHES]:
-            if len(self._active_batches) < MAX_ACTIVE_BATCHES and await self.requeue_if_calibs_late(key):
+            if len(self._active_batches) < MAX_ACTIVE_BATCHES:
+                await self.requeue_if_calibs_late(key)
                 self._unchecked_batches.discard(key)
 
     def _list_sky_batches(self, first_night: int) -> set[BatchKey]:
@@ -111,21 +111,16 @@ class LateCalibReprocessor:
             )
         }
 
-    async def requeue_if_calibs_late(self, key: BatchKey) -> bool:
-        """Queue the detectors of a batch that lack a calib; return False to be called again later."""
+    async def requeue_if_calibs_late(self, key: BatchKey) -> None:
+        """Queue the detectors of a batch that lack a calib."""
         stored_batch = await self._batches.load_stored(key)
-        late_calibs_by_detector = await asyncio.to_thread(self._find_late_calibs, stored_batch)
+        late_calibs_by_detector = await asyncio.to_thread(self._find_late_calibs, key, stored_batch)
         late_ids = tuple(calib for calibs in late_calibs_by_detector.values() for calib in calibs)
         if not late_calibs_by_detector or self._tried_calib_ids.get(key) == late_ids:
-            return True
+            return
         raws = {detector: stored_batch.results[detector].provenance.raw for detector in late_calibs_by_detector}
-        queued = await self._batches.redo(key, raws)
-        if queued is RedoSkipped.SUMMARY_IN_PROGRESS or queued == 0:
-            return queued == 0  # already queued: their summary triggers another check
-        if queued is RedoSkipped.BATCH_NOT_FOUND:
-            if (pipeline := self._pipelines.get(key.pipeline)) is None:
-                return True  # the pipeline's definition has since been removed
-            await self._batches.enqueue_again(key, pipeline, stored_batch, raws=raws)
+        if not await self._batches.repeat(key, raws, self._pipelines):
+            return  # The summary that is to come triggers another check.
         self._tried_calib_ids[key] = late_ids
         self._active_batches.add(key)
         log.info(
@@ -133,16 +128,16 @@ class LateCalibReprocessor:
             batch=key.id,
             calibs=sorted(late_ids)[:10],
         )
-        return True
 
-    def _find_late_calibs(self, stored_batch: StoredBatch) -> dict[int, list[str]]:
+    def _find_late_calibs(self, key: BatchKey, stored_batch: StoredBatch) -> dict[int, list[str]]:
         """Return the calibs that the results of a batch lack, by detector."""
         self._chooser.refresh()
         late_calibs_by_detector: dict[int, list[str]] = {}
-        not_redone = stored_batch.summary.not_redone if stored_batch.summary else {}
+        missed_jobs = self._due.list_missed_jobs(self._camera.name, exposure=key.exposure_id, pipeline=key.pipeline)
+        without_raws = {mark.detector for mark in missed_jobs}
         for result in stored_batch.results.values():
-            if result.detector in not_redone and _is_missing_file(result.provenance.raw):
-                continue  # Otherwise each start of a head would search for it again.
+            if result.detector in without_raws:
+                continue  # It is repeated when its raw returns.
             info = stored_batch.summary.info if stored_batch.summary else {"physical_filter": result.physical_filter}
             metadata = StoredMetadata({**info, "begin": result.begin})
             for kind in COMPARED_KINDS:
@@ -161,8 +156,3 @@ def is_prompt_sky_batch(key: BatchKey, image_type: str) -> bool:
     if find_pipeline_kind(key.pipeline) is PipelineKind.SUPPLEMENT:
         return False  # The observatory's tasks take their calibs from its repository.
     return key.run == PROMPT and key.job_kind is JobKind.RAW and is_on_sky(image_type, {})
-
-
-def _is_missing_file(uri: str) -> bool:
-    path = split_uri(uri)[0]
-    return "://" not in path and read_stat_signature(path) is None

@@ -119,7 +119,7 @@ def _apply_requirements(
 def make_exposure_answers(
     batches: Iterable[RequestBatch], camera: Camera, *, requirements: Mapping[LimitedQuantity, float] | None = None
 ) -> tuple[tuple[ExposureAnswer, ...], tuple[str, ...]]:
-    """Return the outcome of every exposure, and a note for the requester if the metrics were omitted.
+    """Return the outcome of every exposure, and notes on results that are kept and metrics that are omitted.
 
     Parameters
     ----------
@@ -149,5 +149,11 @@ def make_exposure_answers(
                 not_finished={camera.by_id[detector].name: reason for detector, reason in sorted(reasons.items())},
             )
         )
-    note = f"metrics are omitted for more than {MAX_EXPOSURES_WITH_METRICS} exposures: read them from the results store"
-    return tuple(answers), (note,) if omit_metrics else ()
+
+    summaries = (batch.summary for batch in sorted_batches if batch.summary)
+    notes = [f"exposure {summary.exposure}: {summary.kept_note}" for summary in summaries if summary.kept_note]
+    if omit_metrics:
+        notes.append(
+            f"metrics are omitted for more than {MAX_EXPOSURES_WITH_METRICS} exposures: read them from the results store"
+        )
+    return tuple(answers), tuple(notes)

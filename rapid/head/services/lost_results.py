@@ -1,4 +1,4 @@
-"""When a head becomes the leader, copy results that Redis has lost back into it from the results store.
+"""Give Redis what it has lost, from the results store: the results of detectors, and the summaries that are due.
 
 Raws that have a result are skipped after a restart, so nothing else would notice that Redis has lost that result.
 """
@@ -8,10 +8,11 @@ import asyncio
 import structlog
 
 from rapid.board.dispatch.models import BatchKey
-from rapid.board.dispatch.redo import RedoSkipped, find_batches_without_raws, restore_results
+from rapid.board.dispatch.redo import RedoSkipped, find_batches_without_raws, request_summary, restore_results
 from rapid.definitions.pipeline_kinds import JobKind
 from rapid.head.batch_tracker import StoredBatch
 from rapid.head.services.protocol import LeaderService
+from rapid.stores.results.due_batches import DueBatchStore
 
 log = structlog.get_logger()
 
@@ -20,6 +21,9 @@ N_COMPARED_BATCHES = 200
 
 N_ALWAYS_COMPARED = 20
 """Number of most recent batches whose summaries are always compared."""
+
+DUE_INTERVAL_S = 5.0
+"""Interval between looks at the due summaries [s]. One that is due at two of them is requested."""
 
 RETRY_DELAY_S = 1.0
 """Delay before retrying a batch whose summary is being made [s]."""
@@ -31,7 +35,27 @@ class LostResultRestorer(LeaderService):
     name = "lost results"
 
     async def run(self) -> None:
-        """Compare once, then wait until cancelled. Redis loses writes only in a restart, which forces a new election."""
+        """Restore the results once, and then request the due summaries until cancelled."""
+        await self._restore_results()
+
+        store = DueBatchStore(self._results.engine)
+        seen: set[int] = set()
+        requested: set[int] = set()
+        while True:
+            marks = await asyncio.to_thread(store.list_summaries, self._camera.name)
+            overdue = [mark for mark in marks if mark.id in seen and mark.id not in requested]
+            for key in {BatchKey(run=mark.run, exposure_id=mark.exposure, pipeline=mark.pipeline) for mark in overdue}:
+                await self._request_summary(key)
+
+            requested, seen = seen, {mark.id for mark in marks}
+            await asyncio.sleep(DUE_INTERVAL_S)
+
+    async def _request_summary(self, key: BatchKey) -> None:
+        if not await self._job_queue.execute(request_summary, key):
+            await self._batches.repeat(key, {}, self._context.registry)
+
+    async def _restore_results(self) -> None:
+        """Compare the last batches. Redis loses writes only in a restart, which forces a new election."""
         batches_missing_raws = frozenset(
             await self._job_queue.execute(find_batches_without_raws, limit=N_COMPARED_BATCHES)
         )
@@ -46,7 +70,6 @@ class LostResultRestorer(LeaderService):
                 if await self._restore(key, batches_missing_raws) is RedoSkipped.SUMMARY_IN_PROGRESS
             ]
             await asyncio.sleep(RETRY_DELAY_S)
-        await asyncio.Event().wait()
 
     async def _restore(self, key: BatchKey, batches_missing_raws: frozenset[BatchKey]) -> int | RedoSkipped:
         if key.job_kind is not JobKind.RAW:

@@ -57,6 +57,8 @@ class ServiceSettings:
         Lists raws by night or exposure, for campaigns and moved raws; None if their location is not configured.
     make_cleanup
         Returns the cleanup of the products and calibs; None deletes nothing.
+    raws
+        The locations of the raws, in which those that were gone are sought.
     rubintv
         The handler of RubinTV's admin page; None ignores that page.
     thresholds
@@ -72,6 +74,7 @@ class ServiceSettings:
     gaia: "GaiaCache | None" = None
     listing: Listing | None = None
     make_cleanup: "Callable[[ResultsStore], Cleanup] | None" = None
+    raws: str = ""
     rubintv: RubinTVCommands | None = None
     thresholds: Path | None = None
 

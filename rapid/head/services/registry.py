@@ -11,9 +11,9 @@ from rapid.head.services.control import ControlBackupService, QueueTimers, Rubin
 from rapid.head.services.failures import FailureRecorder
 from rapid.head.services.gaia_fields import GaiaPrefetcher
 from rapid.head.services.lost_results import LostResultRestorer
-from rapid.head.services.moved_raws import MovedRawsService
 from rapid.head.services.notifications import ForwardedNotifications
 from rapid.head.services.protocol import LeaderService
+from rapid.head.services.returned_raws import ReturnedRawsService
 from rapid.head.services.waiting_work import WaitingWorkService
 
 SERVICES: tuple[type[LeaderService], ...] = (
@@ -26,7 +26,7 @@ SERVICES: tuple[type[LeaderService], ...] = (
     ClusterOrderRunner,
     LostResultRestorer,
     AfterburnerScheduler,
-    MovedRawsService,
+    ReturnedRawsService,
     ForwardedNotifications,
     GaiaPrefetcher,
     AnalysisCheck,

@@ -8,7 +8,6 @@ import hashlib
 import time
 from dataclasses import dataclass, replace
 from datetime import UTC, datetime
-from enum import StrEnum
 
 import structlog
 
@@ -29,13 +28,16 @@ from rapid.errors import (
     StackedImageError,
 )
 from rapid.outside.arrival.compressed_copies import uncompressed_uri
-from rapid.outside.arrival.fingerprint import Fingerprint, is_same_content
+from rapid.outside.arrival.fingerprint import Fingerprint
 from rapid.outside.arrival.models import Arrival, ExpectedSensors, RawArrived, RawHeader, RawQuarantined, RawVersion
+from rapid.outside.arrival.raw_relation import RawRelation, compare_raws, is_compressed_copy
 
 log = structlog.get_logger()
 
 MAX_REMEMBERED_RAWS = 40_000
 """Number of raws that are remembered: about 200 exposures of 205 detectors. Replacements usually arrive within that."""
+
+IGNORED_RELATIONS = frozenset({RawRelation.DUPLICATE, RawRelation.PROCESSED_COPY, RawRelation.SUPERSEDED})
 
 MAX_URI_LENGTH = 2000
 """Maximum length of a URI that is shown and stored. A path may have 4096 characters."""
@@ -51,23 +53,6 @@ class RawIdentity:
     is_guider: bool = False
 
 
-class RawRelation(StrEnum):
-    """How a raw relates to the previous raw of the same exposure and detector."""
-
-    NEW = "new"
-    DUPLICATE = "duplicate"
-    TOUCHED = "touched"
-    """The same file with the same content, written again."""
-    REPLACEMENT = "replacement"
-    """New pixels under the same id: the exposure was taken again."""
-    HEADER_UPDATE = "header_update"
-    """The same file and pixels, with other header values on which the results depend."""
-    PROCESSED_COPY = "processed_copy"
-    """A copy of the previous raw that another program has calibrated, binned or cropped."""
-    ORIGINAL = "original"
-    """The original raw, which arrived after a processed copy of it."""
-
-
 class Deduplicator:
     """Classifies raws by comparing them with the most recent ones."""
 
@@ -79,92 +64,10 @@ class Deduplicator:
         previous = self._last_version.get(identity)
         novelty = compare_raws(version, previous)
         # Keep the record of the first raw when a copy arrives, unless the first raw is the compressed form of the copy.
-        is_copy = novelty in {RawRelation.DUPLICATE, RawRelation.PROCESSED_COPY}
-        if previous is not None and is_copy and not _is_compressed_copy(previous, version):
+        if previous is not None and novelty in IGNORED_RELATIONS and not is_compressed_copy(previous, version):
             version = previous
         self._last_version[identity] = version
         return novelty, previous
-
-
-def compare_raws(current: RawVersion, previous: RawVersion | None) -> RawRelation:
-    """Return the relation of a raw to the one before it with the same exposure and detector.
-
-    This is used both for the raws that this process remembers and for those that earlier processes have enqueued. The same
-    path with a different size, modification time or ETag means that the file was rewritten. A different path means a
-    copy (such as a hard link) or a replacement.
-    """
-    if previous is None:
-        return RawRelation.NEW
-    if _is_compressed_copy(current, previous) or _is_compressed_copy(previous, current):
-        return RawRelation.DUPLICATE
-    is_same_uri = current.uri == previous.uri
-    if novelty := _compare_fingerprints(current, previous):
-        return novelty
-    if _is_replacement(current, previous, is_same_uri=is_same_uri):
-        return RawRelation.REPLACEMENT
-    is_unchanged = (current.size_bytes, current.mtime_or_etag) == (previous.size_bytes, previous.mtime_or_etag)
-    return RawRelation.TOUCHED if is_same_uri and not is_unchanged else RawRelation.DUPLICATE
-
-
-def _compare_fingerprints(current: RawVersion, previous: RawVersion) -> RawRelation | None:
-    """Classify a raw by the fingerprints, as a copy or a header update. Return None if they do not decide it."""
-    current_fingerprint = Fingerprint.from_text(current.fingerprint_text)
-    previous_fingerprint = Fingerprint.from_text(previous.fingerprint_text)
-    if current_fingerprint is None or previous_fingerprint is None or current_fingerprint == previous_fingerprint:
-        return None
-    is_same_uri = current.uri == previous.uri
-    if current_fingerprint.pixel_digest == previous_fingerprint.pixel_digest:
-        is_header_update = is_same_uri and current_fingerprint.header_digest != previous_fingerprint.header_digest
-        return RawRelation.HEADER_UPDATE if is_header_update else RawRelation.DUPLICATE
-    if is_same_uri:
-        is_processed_in_place = (
-            current_fingerprint.begin == previous_fingerprint.begin
-            and current_fingerprint.n_processing_indications > previous_fingerprint.n_processing_indications
-        )
-        return RawRelation.DUPLICATE if is_processed_in_place else None
-    if current_fingerprint.is_smaller_copy_of(previous_fingerprint):
-        return RawRelation.PROCESSED_COPY
-    if previous_fingerprint.is_smaller_copy_of(current_fingerprint):
-        return RawRelation.ORIGINAL
-    if current_fingerprint.n_processing_indications == previous_fingerprint.n_processing_indications:
-        return None
-    is_more_processed = current_fingerprint.n_processing_indications > previous_fingerprint.n_processing_indications
-    return RawRelation.PROCESSED_COPY if is_more_processed else RawRelation.ORIGINAL
-
-
-def _is_compressed_copy(compressed: RawVersion, uncompressed: RawVersion) -> bool:
-    """Whether one file is a compressed copy of another. It is not if the uncompressed file was written later."""
-    return compressed.uri != uncompressed.uri == uncompressed_uri(compressed.uri) and not _is_older(
-        compressed.mtime_or_etag, uncompressed.mtime_or_etag
-    )
-
-
-def _is_replacement(current: RawVersion, previous: RawVersion, *, is_same_uri: bool) -> bool:
-    """Return whether a raw replaces an earlier one of its exposure and detector, because its content differs.
-
-    If the two have different paths, the one with the later modification time replaces the other, whichever is found
-    first. An archive keeps superseded versions of a raw, and finding one of those must not undo the replacement.
-    """
-    has_same_size = current.size_bytes == previous.size_bytes
-    if is_same_content(current.fingerprint_text, previous.fingerprint_text) or (
-        has_same_size and current.mtime_or_etag == previous.mtime_or_etag
-    ):
-        return False  # the sizes may differ for the same content, because one of the files may be compressed
-    if is_same_uri:
-        return True
-    if has_same_size and not (current.fingerprint_text and previous.fingerprint_text):
-        return False  # probably a copy: another upload of the same content has another ETag
-    return not _is_older(current.mtime_or_etag, previous.mtime_or_etag)
-
-
-def _is_older(mtime_or_etag: str, other_mtime_or_etag: str) -> bool:
-    # Each is a modification time in nanoseconds (19 digits) or an ETag (32 characters or more). ETags have no order.
-    return (
-        max(len(mtime_or_etag), len(other_mtime_or_etag)) < 30
-        and mtime_or_etag.isdecimal()
-        and other_mtime_or_etag.isdecimal()
-        and int(mtime_or_etag) < int(other_mtime_or_etag)
-    )
 
 
 def parse_sidecar_name(uri: str) -> RawName | None:
@@ -186,14 +89,14 @@ class ArrivalFilter:
             arrival, novelty, previous = self._admit(raw, current)
             if arrival is not None:
                 arrivals.append(arrival)
-            if previous is None:
+            if previous is None or uncompressed_uri(current.uri) == uncompressed_uri(previous.uri):
                 continue
             dropped_raw, kept_raw = (current, previous) if arrival is None else (previous, current)
             if novelty in {RawRelation.PROCESSED_COPY, RawRelation.ORIGINAL}:
                 arrivals.append(
                     make_quarantine(dropped_raw.uri, _describe_copy(dropped_raw, kept_raw), dropped_raw.size_bytes)
                 )
-            elif _is_id_collision(raw.info, current, previous):
+            elif novelty in {RawRelation.REPLACEMENT, RawRelation.SUPERSEDED} and _has_id_from_time(raw.info):
                 arrivals.append(_quarantine_collision(dropped_raw, kept_raw, raw.info))
         return arrivals
 
@@ -209,7 +112,7 @@ class ArrivalFilter:
         novelty, previous = self._deduplicator.classify(
             RawIdentity(info.camera, info.exposure_id, info.detector, info.is_guider), version
         )
-        if novelty in {RawRelation.DUPLICATE, RawRelation.PROCESSED_COPY}:
+        if novelty in IGNORED_RELATIONS:
             log.debug("duplicate raw is ignored", uri=version.uri, first=previous.uri if previous else None)
             return None, novelty, previous
         replaced_uri = previous.uri if previous and novelty is RawRelation.REPLACEMENT else None
@@ -247,14 +150,9 @@ def _describe_copy(copy: RawVersion, raw: RawVersion) -> ProcessedCopyError:
     return ProcessedCopyError(f"it is a processed copy of {name}")
 
 
-def _is_id_collision(info: ExposureInfo, current: RawVersion, previous: RawVersion) -> bool:
-    """Whether two different exposures got the same id because they started in the same second."""
-    if uncompressed_uri(current.uri) == uncompressed_uri(previous.uri):
-        return False  # written again, or compressed
-    if _compare_fingerprints(current, previous) is RawRelation.DUPLICATE:
-        return False
+def _has_id_from_time(info: ExposureInfo) -> bool:
     try:
-        return _is_replacement(current, previous, is_same_uri=True) and has_id_from_time(info, load_camera(info.camera))
+        return has_id_from_time(info, load_camera(info.camera))
     except NotFoundError:
         return False  # the camera has no stored definition, so it is unknown how its ids are made
 

@@ -6,6 +6,7 @@ seconds. A *sidecar* is the file ``*_expectedSensors.json``, which lists the det
 """
 
 import asyncio
+import contextlib
 import functools
 import threading
 from collections.abc import AsyncIterator, Callable, Iterator, Sequence
@@ -17,7 +18,7 @@ import structlog
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
-from rapid.errors import NotFoundError, RawError, StoreError
+from rapid.errors import NotFoundError, RawError, SharedBeginError, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.bucket_listing import (
     ALL_DAYS,
@@ -184,9 +185,7 @@ class BucketSource:
         inspected_object = self.inspect(ListedObject(location.path))
         if inspected_object.header is None:
             raise inspected_object.problem or NotFoundError("raw", uri)
-        raw = inspected_object.header
-        # With a fingerprint, listings would number the raws of one second, which this source does not do.
-        return (raw if raw.has_stand_in_id else replace(raw, fingerprint=None)).select_by_uri(uri)
+        return inspected_object.header.select_by_uri(uri)
 
     def inspect(self, entry: ListedObject, *, may_share: bool = False) -> InspectedObject:
         """Read the headers of a raw, or the content of a sidecar. A listed raw that is already processed is not read.
@@ -247,9 +246,8 @@ class BucketSource:
             if kind is FileKind.RAW and self._numbers:  # the pixels tell a raw from its processed copies
                 number = functools.partial(self._number_by_upload_time, entry.key)
                 header = read_numbered_header(data, number, uri=uri, camera=self._camera)
-                if header.has_stand_in_id:
-                    with self._numbers_lock:
-                        header = self._numbers.assign(header)
+                with self._numbers_lock:
+                    self._numbers.prepare(header)
             elif kind is FileKind.RAW:
                 read = functools.partial(self._read_raw_header, data, uri=uri, camera=self._camera)
                 if self._shared_headers and may_share:
@@ -276,6 +274,11 @@ class BucketSource:
         if inspected_object.problem is not None:
             return [make_quarantine(uri, inspected_object.problem, size)]
         if (raw := inspected_object.header) is not None:
+            try:
+                with self._numbers_lock:
+                    raw = self._numbers.assign(raw) if self._numbers else raw
+            except SharedBeginError as problem:
+                return [make_quarantine(uri, problem, size)]
             fingerprint_text = raw.fingerprint.to_text() if raw.fingerprint else ""
             return self._filter.admit_all(raw, RawVersion(raw.uri, size, inspected_object.entry.etag, fingerprint_text))
         sensors = make_expected_sensors(uri, inspected_object.sensors or frozenset(), self._camera)
@@ -328,8 +331,15 @@ def notify_buckets(
     return replace(receipt, n_taken=receipt.n_taken - n_unwatched, n_ignored=receipt.n_ignored + n_unwatched)
 
 
-def read_object(uri: str) -> bytes:
-    """Return an object's bytes.
+def has_object(uri: str) -> bool:
+    """Return whether an object exists. Raises `StoreError` if its server is unavailable."""
+    with contextlib.suppress(NotFoundError):
+        return bool(read_object(uri, length=1))
+    return False
+
+
+def read_object(uri: str, *, length: int | None = None) -> bytes:
+    """Return an object's bytes, or its first ones.
 
     Raises
     ------
@@ -340,6 +350,6 @@ def read_object(uri: str) -> bytes:
     """
     location = parse_object_uri(uri)
     try:
-        return fetch_object(location, location.path)
+        return fetch_object(location, location.path, length=length)
     except S3_ERRORS as error:
         raise as_rapid_error(error, kind="raw", key=uri) from error

@@ -34,10 +34,8 @@ from rapid.base.runtime.backoff import backoff_delay, wait_for_event
 from rapid.base.runtime.progress import Progress, Stage
 from rapid.base.runtime.tasks import cancel
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.detector_files import numbered_uri, split_uri
-from rapid.definitions.exposure.identity import with_seq_num
+from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
-from rapid.definitions.exposure.naming import parse_raw_name, split_stand_in_uri
 from rapid.errors import ConfigurationError, NotFoundError, Retry, SharedBeginError, Store, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.decide import FileAction, FileKind, FileState, SettleTimes, classify_file, decide_file
@@ -192,11 +190,6 @@ class DirectorySource:
             raise NotFoundError("raw", uri)
         if snapshot.header is None:
             raise snapshot.problem or NotFoundError("raw", uri)
-        if stand_in := split_stand_in_uri(uri)[1]:
-            return snapshot.header.with_stand_in_id(*stand_in).select_by_uri(uri)
-        name = parse_raw_name(uri)
-        if name is not None and name.seq_num is not None and uri == numbered_uri(snapshot.header.uri, name.seq_num):
-            return replace(snapshot.header, uri=uri, info=with_seq_num(snapshot.header.info, name.seq_num))
         return snapshot.header.select_by_uri(uri)
 
 

@@ -1,22 +1,24 @@
-"""Give unique sequence numbers to exposures that start within the same second.
+"""Give unique sequence numbers to exposures whose ids are only guessed, so that none replaces another.
 
 For a camera without an exposure counter, the sequence number is the second of the observing day in which the exposure
-starts. If another exposure already has that number, the next unused one is assigned. The assigned number is appended to
-the raw's URI, as in ``bias_7.fits#seq=37201``, so that workers and later requests derive the same exposure id.
+starts. A counter that the camera's definition does not name may restart. If another exposure already has the number, an
+unused one is assigned. It is appended to the raw's URI, as in ``bias_7.fits#seq=37201``, so that workers and later requests
+derive the same exposure id.
 
 A master, or a raw without a start time, gets the same treatment, starting from the number of `rapid.outside.arrival.undated_files`.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from functools import partial
 
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import numbered_uri, split_uri, stand_in_uri
-from rapid.definitions.exposure.identity import has_id_from_time, with_seq_num
+from rapid.definitions.exposure.formats import parse_name
+from rapid.definitions.exposure.identity import has_guessed_counter, has_id_from_time, with_seq_num
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_seq_num
-from rapid.definitions.exposure.naming import split_stand_in_uri
 from rapid.errors import SharedBeginError
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.decide import FileKind
@@ -33,22 +35,41 @@ N_CACHED_NIGHTS = 8
 """Number of nights that are cached in memory. Others are read from the results store again."""
 
 
+MIN_START_TOLERANCE_S = 5.0
+"""Difference of the starts up to which files of different detectors are one exposure, if their counter has repeated [s]."""
+
+
 @dataclass(frozen=True, slots=True)
-class TimeNumberedRaw:
-    """A raw without an exposure counter. Its default sequence number is its start, in seconds of the observing day."""
+class GuessedRaw:
+    """A raw whose sequence number is guessed.
+
+    Attributes
+    ----------
+    own_seq_num
+        The number that it gets if no other exposure has it.
+    is_counted
+        Whether that comes from a counter, and not from a time.
+    detector
+        None if its file has the whole exposure.
+    takes_stand_in
+        Whether another number needs a URI that overrules its header.
+    """
 
     uri: str
     day_obs: int
-    start_second: int
+    own_seq_num: int
     fingerprint: Fingerprint
     exposure_time_s: float
+    is_counted: bool = False
+    detector: int | None = None
+    takes_stand_in: bool = False
 
     def uri_for_seq_num(self, seq_num: int, part_uri: str | None = None) -> str:
         """Return the URI that identifies this raw, or one detector in it, under the given sequence number."""
         uri = part_uri or self.uri
-        if seq_num == self.start_second:
+        if seq_num == self.own_seq_num:
             return uri
-        return numbered_uri(uri, seq_num) if self.fingerprint.begin else stand_in_uri(uri, self.day_obs, seq_num)
+        return stand_in_uri(uri, self.day_obs, seq_num) if self.takes_stand_in else numbered_uri(uri, seq_num)
 
 
 @dataclass(frozen=True)
@@ -62,26 +83,58 @@ class _NumberedRaw:
 
 @dataclass
 class _NightNumbers:
-    """The sequence numbers in use in one night, and the raws that have them, by the second of their start."""
+    """The sequence numbers in use in one night, and the raws that have them."""
 
-    used_seq_nums: set[int] = field(default_factory=set)
+    raws_by_seq_num: dict[int, dict[int | None, _NumberedRaw]] = field(default_factory=dict)
+    """The raws of each exposure, by detector. There are none if an earlier release has stored no fingerprints."""
     raws_by_start: dict[str, list[_NumberedRaw]] = field(default_factory=dict)
-    seq_nums_without_start: set[int] = field(default_factory=set)
-    """Numbers assigned by an earlier release, which stored no start time. Any raw of that second is assumed to match."""
     seq_nums_by_pixels: dict[str, int] = field(default_factory=dict)
     """Numbers by the digest of the pixels, which identifies the raws without a start time of their own."""
 
-    def add(self, numbered: _NumberedRaw) -> None:
-        self.used_seq_nums.add(numbered.seq_num)
+    def add(self, numbered: _NumberedRaw, detector: int | None) -> None:
+        self.raws_by_seq_num.setdefault(numbered.seq_num, {})[detector] = numbered
         if numbered.fingerprint.begin:
-            self.raws_by_start.setdefault(numbered.fingerprint.begin.partition(".")[0], []).append(numbered)
+            self.raws_by_start.setdefault(numbered.fingerprint.start_second, []).append(numbered)
         self.seq_nums_by_pixels.setdefault(numbered.fingerprint.pixel_digest, numbered.seq_num)
 
-    def find(self, timed_raw: TimeNumberedRaw) -> int | None:
-        """Return the number of a raw's exposure; None if it is new. Without a start time, only equal pixels match."""
-        if timed_raw.fingerprint.begin:
-            return _find_seq_num(self.raws_by_start.get(timed_raw.fingerprint.begin.partition(".")[0], []), timed_raw)
-        return self.seq_nums_by_pixels.get(timed_raw.fingerprint.pixel_digest)
+    def find(self, raw: GuessedRaw) -> int | None:
+        """Return the number of a raw's exposure; None if it needs an unused one."""
+        holders = self.raws_by_seq_num.get(raw.own_seq_num)
+        is_unknown = holders == {} and raw.fingerprint.begin
+        if is_unknown or (raw.is_counted and (not holders or _is_in(holders.values(), raw))):
+            return raw.own_seq_num
+        if not raw.fingerprint.begin:
+            return self.seq_nums_by_pixels.get(raw.fingerprint.pixel_digest)
+        if raw.detector is not None:
+            return self._find_in_mosaic(raw)
+        return _find_seq_num(self.raws_by_start.get(raw.fingerprint.start_second, []), raw)
+
+    def _find_in_mosaic(self, raw: GuessedRaw) -> int | None:
+        """Return the exposure with the nearest start, unless it has another raw of this detector."""
+        start, gaps_s = datetime.fromisoformat(raw.fingerprint.begin), {}
+        for seq_num, raws in self.raws_by_seq_num.items():
+            other = raws.get(raw.detector) or next(iter(raws.values()), None)
+            if other and other.fingerprint.begin and (raw.detector not in raws or _is_in([other], raw)):
+                gaps_s[seq_num] = abs(datetime.fromisoformat(other.fingerprint.begin) - start).total_seconds()
+
+        tolerance_s = max(MIN_START_TOLERANCE_S, raw.exposure_time_s / 2)
+        return min((number for number in gaps_s if gaps_s[number] <= tolerance_s), key=gaps_s.__getitem__, default=None)
+
+    def find_unused(self, raw: GuessedRaw) -> int | None:
+        """Return an unused number. After a counter has restarted, that follows those of all earlier exposures."""
+        earlier = (raws for second, raws in self.raws_by_start.items() if second < raw.fingerprint.start_second)
+        first = max([raw.own_seq_num, *(other.seq_num for raws in earlier if raw.is_counted for other in raws)])
+        candidates = (number % N_SEQ_NUMS for number in range(first, first + N_SEQ_NUMS))
+        return next((number for number in candidates if number not in self.raws_by_seq_num), None)
+
+
+def _is_in(others: Iterable[_NumberedRaw], raw: GuessedRaw) -> bool:
+    """Return whether one of some raws has the start of another, or is its file before the start was corrected."""
+    return any(
+        other.fingerprint.start_second == raw.fingerprint.start_second != ""
+        or (other.fingerprint.pixel_digest, other.uri_digest) == (raw.fingerprint.pixel_digest, hash_uri(raw.uri))
+        for other in others
+    )
 
 
 def make_enqueued_raws_reader(results: ResultsStore, camera: Camera) -> EnqueuedRawsReader:
@@ -105,7 +158,7 @@ class SequenceNumberAssigner:
 
     def prepare(self, raw: RawHeader) -> None:
         """Load the numbers in use in a raw's night from the results store, so that a later `assign` does not block."""
-        if self._needs_assigned_number(raw):
+        if self.describe_guess(raw):
             self._night(raw.info.day_obs)
 
     def assign(self, raw: RawHeader) -> RawHeader:
@@ -116,48 +169,50 @@ class SequenceNumberAssigner:
         SharedBeginError
             Raised if the night has no free number.
         """
-        timed_raw = self.make_time_numbered_raw(raw)
-        if timed_raw is None or (seq_num := self.assign_seq_num(timed_raw)) == timed_raw.start_second:
+        guessed = self.describe_guess(raw)
+        if guessed is None or (seq_num := self.assign_seq_num(guessed)) == guessed.own_seq_num:
             return raw
-        if raw.has_stand_in_id:
+        if guessed.takes_stand_in:
             return raw.with_stand_in_id(raw.info.day_obs, seq_num)
-        return replace(raw, uri=timed_raw.uri_for_seq_num(seq_num), info=with_seq_num(raw.info, seq_num))
+        return replace(raw, uri=guessed.uri_for_seq_num(seq_num), info=with_seq_num(raw.info, seq_num))
 
-    def make_time_numbered_raw(self, raw: RawHeader) -> TimeNumberedRaw | None:
-        """Return the identity of a raw for `assign_seq_num`; None if its sequence number is not derived from its start."""
-        if raw.fingerprint is None or not self._needs_assigned_number(raw):
+    def describe_guess(self, raw: RawHeader) -> GuessedRaw | None:
+        """Return the identity of a raw for `assign_seq_num`; None if its number is certain, or cannot be changed."""
+        is_whole = bool(raw.parts) or len(self._camera.detectors) == 1
+        is_counted = not raw.has_stand_in_id and has_guessed_counter(raw.header, self._camera, parse_name(raw.uri))
+        is_timed = is_whole and has_id_from_time(raw.info, self._camera)
+        can_be_told_apart = is_whole or raw.info.begin is not None
+        if raw.fingerprint is None or not (raw.has_stand_in_id or is_timed or (is_counted and can_be_told_apart)):
             return None
-        return TimeNumberedRaw(
-            raw.uri, raw.info.day_obs, raw.info.seq_num, raw.fingerprint, raw.info.exposure_time_s or 0.0
+        return GuessedRaw(
+            raw.uri,
+            raw.info.day_obs,
+            raw.info.seq_num,
+            raw.fingerprint,
+            raw.info.exposure_time_s or 0.0,
+            is_counted=is_counted,
+            detector=None if is_whole else raw.info.detector,
+            takes_stand_in=raw.has_stand_in_id or is_counted or bool(raw.parts),
         )
 
-    def assign_seq_num(self, timed_raw: TimeNumberedRaw) -> int:
+    def assign_seq_num(self, raw: GuessedRaw) -> int:
         """Return the sequence number of a raw, and assign one if it is a new exposure. Raises as `assign` does."""
-        night, start_second = self._night(timed_raw.day_obs), timed_raw.start_second
-        seq_num = night.find(timed_raw)
-        if seq_num is None:
-            candidates = (number % N_SEQ_NUMS for number in range(start_second, start_second + N_SEQ_NUMS))
-            seq_num = (
-                start_second
-                if timed_raw.fingerprint.begin and start_second in night.seq_nums_without_start
-                else next((n for n in candidates if n not in night.used_seq_nums), None)
-            )
-            if seq_num is None:
-                raise SharedBeginError(f"all {N_SEQ_NUMS} sequence numbers of the night are in use")
-            night.add(_NumberedRaw(seq_num, timed_raw.fingerprint, hash_uri(timed_raw.uri_for_seq_num(seq_num))))
+        night = self._night(raw.day_obs)
+        if (seq_num := night.find(raw)) is None and (seq_num := night.find_unused(raw)) is None:
+            raise SharedBeginError(f"all {N_SEQ_NUMS} sequence numbers of the night are in use")
+        if raw.detector not in night.raws_by_seq_num.get(seq_num, {}):
+            night.add(_NumberedRaw(seq_num, raw.fingerprint, hash_uri(raw.uri_for_seq_num(seq_num))), raw.detector)
         return seq_num
 
     def resolve_uri(self, path: str) -> str:
         """Return the URI of a file, including its assigned sequence number; the path itself if the file is unreadable."""
-        is_stand_in = split_stand_in_uri(path)[1] is not None
-        snapshot = inspect_file(split_uri(path)[0] if is_stand_in else path, kind=FileKind.RAW, camera=self._camera)
+        snapshot = inspect_file(split_uri(path)[0], kind=FileKind.RAW, camera=self._camera)
         if snapshot is None or snapshot.header is None:
             return path
         raw = self.assign(snapshot.header)
-        return stand_in_uri(path, raw.info.day_obs, raw.info.seq_num) if is_stand_in else raw.uri
-
-    def _needs_assigned_number(self, raw: RawHeader) -> bool:
-        return raw.has_stand_in_id or (len(self._camera.detectors) == 1 and has_id_from_time(raw.info, self._camera))
+        if raw.has_stand_in_id:
+            return stand_in_uri(path, raw.info.day_obs, raw.info.seq_num)
+        return path if raw.parts else raw.uri
 
     def _night(self, day_obs: int) -> _NightNumbers:
         return self._nights.fetch(day_obs, lambda: self._read_night(day_obs))
@@ -168,28 +223,26 @@ class SequenceNumberAssigner:
             self._read_enqueued_raws(day_obs) if self._read_enqueued_raws else {}
         ).items():
             seq_num = exposure_id_to_seq_num(exposure_id)
-            night.used_seq_nums.add(seq_num)
-            for stored_raw in enqueued_raws.contents.values():
-                if (fingerprint := Fingerprint.from_text(stored_raw.fingerprint)) is None:
-                    night.seq_nums_without_start.add(seq_num)
-                else:
-                    night.add(_NumberedRaw(seq_num, fingerprint, uri_digest=stored_raw.uri_digest))
+            night.raws_by_seq_num[seq_num] = {}
+            for key, stored in enqueued_raws.contents.items():
+                if key.isdecimal() and (fingerprint := Fingerprint.from_text(stored.fingerprint)):
+                    night.add(_NumberedRaw(seq_num, fingerprint, stored.uri_digest), int(key))
         return night
 
 
-def _find_seq_num(raws_of_second: list[_NumberedRaw], timed_raw: TimeNumberedRaw) -> int | None:
+def _find_seq_num(raws_of_second: list[_NumberedRaw], raw: GuessedRaw) -> int | None:
     """Return the sequence number of a frame's exposure among raws that start in the same second; None if it is new."""
-    fingerprint = timed_raw.fingerprint
+    fingerprint = raw.fingerprint
     raws_with_same_start = [other for other in raws_of_second if other.fingerprint.begin == fingerprint.begin]
     for other in raws_with_same_start:
-        uncompressed = uncompressed_uri(timed_raw.uri_for_seq_num(other.seq_num))
+        uncompressed = uncompressed_uri(raw.uri_for_seq_num(other.seq_num))
         is_same_file = other.uri_digest in map(hash_uri, (uncompressed, *compressed_uris(uncompressed)))
         if is_same_file or other.fingerprint.pixel_digest == fingerprint.pixel_digest:
             return other.seq_num
     # If the camera records only whole seconds, different exposures shorter than a second can have the same start time.
-    may_share_start = "." not in fingerprint.begin and timed_raw.exposure_time_s < 1.0
+    may_share_start = "." not in fingerprint.begin and raw.exposure_time_s < 1.0
     # Some programs cut the fraction of the second from the start of a processed copy.
-    for other in raws_with_same_start if timed_raw.exposure_time_s < 1.0 else raws_with_same_start or raws_of_second:
+    for other in raws_with_same_start if raw.exposure_time_s < 1.0 else raws_with_same_start or raws_of_second:
         is_copy = other.fingerprint.n_processing_indications != fingerprint.n_processing_indications
         if is_copy or (raws_with_same_start and not may_share_start):
             return other.seq_num

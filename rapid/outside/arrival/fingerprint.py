@@ -75,6 +75,11 @@ class Fingerprint:
         pixel_digest, n_indications, begin, header_digest, end_bytes_digest, n_pixels = [*parts, "", ""][:6]
         return cls(pixel_digest, int(n_indications), begin, header_digest, end_bytes_digest, int(n_pixels or 0))
 
+    @property
+    def start_second(self) -> str:
+        """The start without its fraction of a second, which some programs cut from a processed copy."""
+        return self.begin.partition(".")[0]
+
     def is_smaller_copy_of(self, other: "Fingerprint") -> bool:
         """Return whether this is a binned or cropped copy: same start time, equally processed, but with fewer pixels."""
         is_same_exposure = bool(self.begin) and self.begin == other.begin

@@ -22,7 +22,7 @@ from rapid.definitions.exposure.naming import RawName
 from rapid.errors import NotFoundError, RawError, StoreError
 from rapid.outside.arrival.bucket_listing import list_all_objects
 from rapid.outside.arrival.decide import FileKind, classify_file
-from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, SequenceNumberAssigner, TimeNumberedRaw
+from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, GuessedRaw, SequenceNumberAssigner
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.newest_first import END_OF_DAY_SEQ_NUM, UNDATED, NewestFirstFileIterator, parse_time_key
 from rapid.outside.arrival.source import open_source
@@ -51,8 +51,8 @@ class ListedRaw(NamedTuple):
     detector: int
     is_guider: bool
     n_processing_indications: int = 0
-    timed_raw: TimeNumberedRaw | None = None
-    """Set for a raw without an exposure counter, whose sequence number `SequenceNumberAssigner` must assign."""
+    guessed: GuessedRaw | None = None
+    """Set for a raw whose sequence number `SequenceNumberAssigner` must assign."""
 
 
 @dataclass
@@ -127,10 +127,10 @@ class RawListing:
         # Of several files of one exposure and detector, the least processed is sorted last and overwrites the others.
         for raw in sorted(listed_raws, key=lambda raw: -raw.n_processing_indications):
             uri, exposure_id = raw.uri, raw.exposure_id
-            if raw.timed_raw is not None:
-                seq_num = exposure_numbers.assign_seq_num(raw.timed_raw)
-                uri = raw.timed_raw.uri_for_seq_num(seq_num, raw.uri)
-                exposure_id += seq_num - raw.timed_raw.start_second
+            if raw.guessed is not None:
+                seq_num = exposure_numbers.assign_seq_num(raw.guessed)
+                uri = raw.guessed.uri_for_seq_num(seq_num, raw.uri)
+                exposure_id += seq_num - raw.guessed.own_seq_num
             raws = by_exposure.setdefault(exposure_id, ExposureRaws())
             (raws.guiders if raw.is_guider else raws.raws)[raw.detector] = uri
         return by_exposure
@@ -155,7 +155,7 @@ class RawListing:
         """Identify the raws in a file from its header. The version is a cache key, so that a replaced file is reread."""
         header = self.read_header(uri)
         n_indications = header.fingerprint.n_processing_indications if header.fingerprint else 0
-        timed_raw = SequenceNumberAssigner(self._camera).make_time_numbered_raw(header)
+        guessed = SequenceNumberAssigner(self._camera).describe_guess(header)
         return tuple(
             ListedRaw(
                 detector_raw.uri,
@@ -164,7 +164,7 @@ class RawListing:
                 detector_raw.info.detector,
                 detector_raw.info.is_guider,
                 n_indications,
-                timed_raw,
+                guessed,
             )
             for detector_raw in header.parts or (header,)
         )

@@ -10,10 +10,10 @@ from typing import Any
 
 from pydantic import Field, SkipValidation
 
-from rapid.definitions.exposure.detector_files import stand_in_uri
+from rapid.definitions.exposure.detector_files import numbered_uri, stand_in_uri
 from rapid.definitions.exposure.identity import with_seq_num
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.definitions.exposure.naming import RawName, split_stand_in_uri
+from rapid.definitions.exposure.naming import RawName, parse_raw_name, split_stand_in_uri
 from rapid.documents import FrozenModel
 from rapid.outside.arrival.fingerprint import Fingerprint
 
@@ -62,8 +62,12 @@ class RawHeader:
         )
 
     def select_by_uri(self, uri: str) -> "RawHeader":
-        """Return the entry of ``parts`` that has this URI, or this header itself if there is none."""
-        return next((part for part in self.parts if part.uri == uri), self)
+        """Return the raw that a URI names in this file, with any number that the URI assigns."""
+        name, stand_in = parse_raw_name(uri), split_stand_in_uri(uri)[1]
+        if name is not None and name.seq_num is not None and uri == numbered_uri(self.uri, name.seq_num):
+            return replace(self, uri=uri, info=with_seq_num(self.info, name.seq_num))
+        raw = self.with_stand_in_id(*stand_in) if stand_in else self
+        return next((part for part in raw.parts if part.uri == uri), raw)
 
 
 @dataclass(frozen=True, slots=True)

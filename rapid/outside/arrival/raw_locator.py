@@ -12,7 +12,7 @@ import heapq
 import os
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
-from functools import lru_cache
+from functools import cache, lru_cache
 from pathlib import Path
 
 from rapid.base.text.locations import split_locations
@@ -24,6 +24,7 @@ from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.errors import NotFoundError, RawError, RefusedError
+from rapid.outside.arrival.bucket import has_object
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner, make_enqueued_raws_reader
@@ -31,14 +32,16 @@ from rapid.outside.arrival.fingerprint import Fingerprint, hash_end_bytes, is_sa
 from rapid.outside.arrival.inspect_file import inspect_file, read_stat_signature
 from rapid.outside.arrival.link_folders import find_link_folder
 from rapid.outside.arrival.listing import ExposureRaws, RawListing
-from rapid.outside.arrival.models import RawHeader
+from rapid.outside.arrival.models import RawHeader, RawVersion
 from rapid.outside.arrival.newest_first import NewestFirstFileIterator
 from rapid.outside.arrival.range_reader import END_BYTES
-from rapid.outside.arrival.source import open_source, read_raw
+from rapid.outside.arrival.raw_relation import compare_raws, restore_version
+from rapid.outside.arrival.source import open_source, read_raw, read_whole_file, select_detector
 from rapid.stores.products.s3 import is_s3_uri
 from rapid.stores.products.store import url_to_path
 from rapid.stores.results.models import DetectorResult
-from rapid.stores.results.raw_contents import EnqueuedRawStore, StoredRawVersion, format_raw_key
+from rapid.stores.results.raw_changes import find_raw_key, format_raw_key
+from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion
 from rapid.stores.results.store import ResultsStore
 
 N_CACHED_HEADERS = 256
@@ -52,30 +55,43 @@ TIME_RESOLUTION_NS = 2_000_000_000
 
 
 @dataclass(frozen=True)
-class MeasuredRaw:
-    """A raw as it was when it was measured.
+class KnownRaw:
+    """A raw as it was when it was enqueued or measured.
 
     Attributes
     ----------
     version
-        Its size, modification time and fingerprint; None if only the checksum in its result is known.
-    is_retaken
-        Whether its exposure has been taken again since.
+        Its size, modification time and fingerprint; None if the head has not recorded them.
+    result
+        A result that was made from it. Without a version, that identifies it.
+    is_outdated
+        Whether it is of an earlier take of its exposure.
     """
 
-    result: DetectorResult
+    exposure: int
+    detector: int
+    is_guider: bool
+    uri: str
     version: StoredRawVersion | None
-    is_retaken: bool = False
+    result: DetectorResult | None = None
+    revision: int = 0
+    is_outdated: bool = False
 
     @property
     def file(self) -> str:
-        """The path or URL from which it was read."""
-        return _to_file(self.result.provenance.raw)
+        """The path or URL at which it was."""
+        return _to_file(self.uri)
 
     def uri_in(self, file: str) -> str:
         """Return its URI in another file, with the fragment that selects its detector or gives its number."""
-        uri = self.result.provenance.raw
-        return file + uri.removeprefix(split_uri(uri)[0])
+        return file + self.uri.removeprefix(split_uri(self.uri)[0])
+
+    def is_plainly_in(self, data: bytes) -> bool:
+        """Return whether the bytes at its URI need no closer look: they have its ends, or only its name identifies it."""
+        if self.version is None or not self.version.fingerprint:
+            return self.version is not None or self.result is None
+        digest = hash_end_bytes(data[:END_BYTES] + data[-END_BYTES:])
+        return len(data) == self.version.size_bytes and is_same_content(digest, self.version.fingerprint)
 
 
 class _FolderIndex:
@@ -84,12 +100,13 @@ class _FolderIndex:
     def __init__(self, folder: Path, camera: Camera) -> None:
         self._by_name: dict[str, dict[str, int]] = {}
         self._by_size: dict[int, dict[str, int]] = {}
+        self._read_ends = cache(_read_ends)
         for file in NewestFirstFileIterator(str(folder), lambda _folder, _name: False):
             if classify_file(file, camera) is FileKind.RAW and (signature := read_stat_signature(file)):
                 self._by_name.setdefault(_plain_name(file), {})[file] = signature.modified_ns
                 self._by_size.setdefault(signature.size_bytes, {})[file] = signature.modified_ns
 
-    def list_candidates(self, raw: MeasuredRaw) -> Iterator[str]:
+    def list_candidates(self, raw: KnownRaw) -> Iterator[str]:
         """Yield the files with the name of a raw, and then those with its size and ends. The likeliest is first."""
         tag = raw.version.version_tag if raw.version else ""
         modified_ns = int(tag) if tag.isdecimal() else 0
@@ -99,7 +116,8 @@ class _FolderIndex:
             times_ns = self._by_size.get(version.size_bytes, {})
             later = [file for file, time_ns in times_ns.items() if time_ns >= modified_ns - TIME_RESOLUTION_NS]
             nearest = heapq.nsmallest(MAX_RENAMED_CANDIDATES, later, key=times_ns.__getitem__)
-            yield from (file for file in nearest if _has_same_ends(file, version))
+            digests = ((file, self._read_ends(file, version.size_bytes)) for file in nearest)
+            yield from (file for file, digest in digests if is_same_content(digest, version.fingerprint))
 
 
 class RawLocator:
@@ -142,45 +160,63 @@ class RawLocator:
     def correct(self, exposure_id: int, listed: ExposureRaws) -> ExposureRaws:
         """Return an exposure's listed raws, with the files that were measured in place of any others with their id."""
         for raw in self.list_measured(exposure_id):
-            uris = listed.guiders if reads_guider_files(raw.result.pipeline) else listed.raws
+            uris = listed.guiders if raw.is_guider else listed.raws
             if is_s3_uri(raw.file):
                 continue
             if file := self.locate(raw):
-                uris[raw.result.detector] = raw.uri_in(file)
+                uris[raw.detector] = raw.uri_in(file)
             elif raw.version:
-                uris.pop(raw.result.detector, None)
+                uris.pop(raw.detector, None)
         return listed
 
-    def is_replaced(self, uri: str, exposure_id: int, detector: int) -> bool:
-        """Return whether a file has other pixels than when it was enqueued."""
-        version = EnqueuedRawStore(self._results.engine).get(self._camera.name, exposure_id).contents.get(str(detector))
-        if version is None or (stored := Fingerprint.from_text(version.fingerprint)) is None:
-            return False
-        header = self._read_header_of_version(_to_file(uri), None)
-        return bool(header and header.fingerprint and header.fingerprint.pixel_digest != stored.pixel_digest)
-
-    def list_measured(self, exposure_id: int, *, run: str = "prompt", detector: int | None = None) -> list[MeasuredRaw]:
+    def list_measured(self, exposure_id: int, *, run: str = "prompt", detector: int | None = None) -> list[KnownRaw]:
         """Return the raws from which an exposure's results were made. An imported exposure has none."""
         results = self._results.results(exposure_id, camera=self._camera.name, run=run, detector=detector)
         return self.describe([one for one in results if one.provenance.raw and not one.is_build])
 
-    def describe(self, results: Sequence[DetectorResult]) -> list[MeasuredRaw]:
+    def describe(self, results: Sequence[DetectorResult]) -> list[KnownRaw]:
         """Return the raws of some results of one exposure, each raw once."""
-        store = EnqueuedRawStore(self._results.engine)
-        versions = store.get(self._camera.name, results[0].exposure).contents if results else {}
+        record = self._read_record(results[0].exposure) if results else EnqueuedRaws()
         raws = {}
         for result in results:
-            key = format_raw_key((result.detector, reads_guider_files(result.pipeline)))
-            version = versions.get(key)
-            fingerprint = Fingerprint.from_text(version.fingerprint) if version else None
-            is_of_retake = fingerprint and fingerprint.begin != (result.begin.isoformat() if result.begin else "")
-            raws[key] = MeasuredRaw(result, None if is_of_retake else version, bool(is_of_retake))
+            key, is_guider = find_raw_key(result), reads_guider_files(result.pipeline)
+            version = record.contents.get(key)
+            if version and version.start and version.start != result.begin:
+                version = None  # The record is that of another take.
+            raws[key] = KnownRaw(result.exposure, result.detector, is_guider, result.provenance.raw, version, result)
         return list(raws.values())
 
-    def locate(self, raw: MeasuredRaw) -> str | None:
+    def describe_job(self, exposure_id: int, pipeline: str, detector: int, uri: str) -> KnownRaw:
+        """Return the raw that a job is for, which is the present one of its exposure and detector."""
+        record, is_guider = self._read_record(exposure_id), reads_guider_files(pipeline)
+        key = format_raw_key((detector, is_guider))
+        version, result = record.contents.get(key), None
+        if version is None:
+            results = self._results.results(exposure_id, camera=self._camera.name, detector=detector)
+            result = next((one for one in results if one.provenance.raw == uri and not one.is_build), None)
+        revision = record.changes.revisions.get(key, 0)
+        return KnownRaw(exposure_id, detector, is_guider, uri, version, result, revision, not record.is_current(key))
+
+    def _read_record(self, exposure_id: int) -> EnqueuedRaws:
+        return EnqueuedRawStore(self._results.engine).get(self._camera.name, exposure_id)
+
+    def read(self, raw: KnownRaw) -> tuple[str, bytes]:
+        """Return the present URI of a raw, and its bytes. Raises like `rapid.outside.arrival.source.read_raw`."""
+        with contextlib.suppress(NotFoundError):
+            data = read_whole_file(raw.file)
+            if raw.is_plainly_in(data) and not raw.is_outdated:
+                return raw.uri, select_detector(data, raw.uri)
+
+        if file := self.locate(raw):
+            data = read_whole_file(file)
+            if self.is_in(raw, file):  # It may have been overwritten meanwhile.
+                return raw.uri_in(file), select_detector(data, raw.uri)
+        raise NotFoundError("raw", raw.uri)
+
+    def locate(self, raw: KnownRaw) -> str | None:
         """Return the path or URL of the file that has a raw now, rather than of a link to it; None if it is not found."""
         link = None
-        for file in self._list_candidates(raw):
+        for file in () if raw.is_outdated else self._list_candidates(raw):
             is_link = Path(file).is_symlink()
             if not (link and is_link) and self.is_in(raw, file):
                 if not is_link:
@@ -188,14 +224,14 @@ class RawLocator:
                 link = file
         return link
 
-    def _list_candidates(self, raw: MeasuredRaw) -> Iterator[str]:
+    def _list_candidates(self, raw: KnownRaw) -> Iterator[str]:
         recorded, is_object = Path(raw.file), is_s3_uri(raw.file)
         # After a site has been copied, the recorded path leads to the files of the original.
         if is_object or all(map(recorded.is_relative_to, self._folders[:1])):
             yield raw.file
         if self._list_exposure is not None:
-            listed = self._list_exposure(raw.result.exposure)
-            uri = (listed.guiders if reads_guider_files(raw.result.pipeline) else listed.raws).get(raw.result.detector)
+            listed = self._list_exposure(raw.exposure)
+            uri = (listed.guiders if raw.is_guider else listed.raws).get(raw.detector)
             yield from [_to_file(uri)] if uri else []
         for folder in filter(Path.is_dir, self._folders):
             yield from self._search(folder, raw)
@@ -206,38 +242,62 @@ class RawLocator:
             for folder in [folder for folder in (recorded.parent, *moved) if folder.is_dir()][:1]:
                 yield from self._search(folder, raw)
 
-    def _search(self, folder: Path, raw: MeasuredRaw) -> Iterator[str]:
+    def _search(self, folder: Path, raw: KnownRaw) -> Iterator[str]:
         if folder not in self._indices:
             self._indices[folder] = _FolderIndex(folder, self._camera)
         return (file for file in self._indices[folder].list_candidates(raw) if not find_link_folder(Path(file)))
 
-    def is_in(self, raw: MeasuredRaw, file: str) -> bool:
+    def is_in(self, raw: KnownRaw, file: str) -> bool:
         """Return whether a file has a raw. It may have been compressed, and its header may have been added to."""
-        result = raw.result
         if is_s3_uri(file):
-            if (name := parse_name(file, self._camera)) is not None and name.exposure_id is not None:
-                return name.exposure_id == result.exposure
-            header = self._read_header(file, None)
-            return header is not None and header.info.begin == result.begin
+            return self._is_in_object(raw, file)
         try:
             status = Path(file).stat()
         except OSError:
             return False
+
         # Programs can set a file's modification time, but not its ctime.
-        is_untouched = (
-            file == raw.file and result.finished_at and status.st_ctime < as_utc(result.finished_at).timestamp()
-        )
+        finished_at = raw.result and raw.result.finished_at
+        is_untouched = file == raw.file and finished_at and status.st_ctime < as_utc(finished_at).timestamp()
         state = (status.st_size, str(status.st_mtime_ns))
         is_unchanged = raw.version and state == (raw.version.size_bytes, raw.version.version_tag)
         if raw.version and is_unchanged and (is_untouched or _has_same_ends(file, raw.version)):
             return True
+
         version = (status.st_ino, status.st_ctime_ns)
         if (header := self._read_header(file, version)) is None:
             return False
-        if (has_content := _compare_content(header, file, raw)) is not None:
+        if (has_content := self._compare_content(raw, header, file)) is not None:
             return has_content
-        checksum = result.provenance.raw_sha256  # a temporary store has none
+        checksum = raw.result and raw.result.provenance.raw_sha256  # A temporary store has none.
         return bool(is_untouched) or not checksum or _read_checksum(raw.uri_in(file), version) == checksum
+
+    def _is_in_object(self, raw: KnownRaw, uri: str) -> bool:
+        if (name := parse_name(uri, self._camera)) is not None and name.exposure_id is not None:
+            return name.exposure_id == raw.exposure and has_object(uri)
+        header = self._read_header(uri, None)
+        return header is not None and self._compare_content(raw, header, uri) is not False
+
+    def _compare_content(self, raw: KnownRaw, header: RawHeader, file: str) -> bool | None:
+        """Return whether a file has the image of a raw; None if only a checksum can tell."""
+        if raw.detector not in {part.info.detector for part in header.parts or (header,)}:
+            return False
+        found = RawVersion(raw.uri_in(file), 0, "", header.fingerprint.to_text() if header.fingerprint else "")
+        stored = raw.version and restore_version(raw.version, raw.uri, default_uri=raw.uri)
+        if stored and header.fingerprint and (fingerprint := Fingerprint.from_text(stored.fingerprint_text)):
+            # Blank frames have equal pixels. The same bytes give another start after the camera's time zone is corrected.
+            has_same_ends = header.fingerprint.end_bytes_digest == fingerprint.end_bytes_digest
+            is_same_exposure = has_same_ends or header.fingerprint.begin == fingerprint.begin
+            return is_same_exposure and compare_raws(found, stored).has_same_pixels
+
+        if stored and is_same_content(found.fingerprint_text, stored.fingerprint_text):
+            return True
+        if raw.result is None:
+            return self.assign_id(header).exposure_id == raw.exposure
+        if header.info.begin != raw.result.begin:
+            return False
+        is_compressed = _plain_name(file) == _plain_name(raw.file) and Path(file).name != extract_file_name(raw.file)
+        return True if raw.result.begin and is_compressed else None
 
     def _read_header_of_version(self, file: str, _version: object) -> RawHeader | None:
         """Return the header of a raw; None if it is not one. The version is a cache key, so that a new file is read."""
@@ -285,11 +345,14 @@ def list_folders(raws: str) -> list[Path]:
 
 def _has_same_ends(file: str, version: StoredRawVersion) -> bool:
     """Return whether a file's first and last bytes, and thus its header, are those of a version of a raw."""
+    return is_same_content(_read_ends(file, version.size_bytes), version.fingerprint)
+
+
+def _read_ends(file: str, size_bytes: int) -> str:
     with contextlib.suppress(OSError):
         status = Path(file).stat()
-        digest = _hash_ends(file, version.size_bytes, (status.st_ino, status.st_ctime_ns))
-        return is_same_content(digest, version.fingerprint)
-    return False
+        return _hash_ends(file, size_bytes, (status.st_ino, status.st_ctime_ns))
+    return ""
 
 
 @lru_cache(maxsize=4 * MAX_RENAMED_CANDIDATES)
@@ -297,27 +360,6 @@ def _hash_ends(file: str, size_bytes: int, _version: object) -> str:
     with Path(file).open("rb", buffering=0) as stream:
         starts = (0, max(size_bytes - END_BYTES, 0))
         return hash_end_bytes(b"".join(os.pread(stream.fileno(), END_BYTES, start) for start in starts))
-
-
-def _compare_content(header: RawHeader, file: str, raw: MeasuredRaw) -> bool | None:
-    """Return whether a file has the pixels and the start of a measured raw; None if only its checksum can tell."""
-    result, found = raw.result, header.fingerprint
-    stored_text = raw.version.fingerprint if raw.version else ""
-    has_detector = result.detector in {part.info.detector for part in header.parts or (header,)}
-    if found is None or (stored_text and not has_detector):
-        return False
-    stored, is_same_start = Fingerprint.from_text(stored_text), header.info.begin == result.begin
-    if stored is not None and found.pixel_digest == stored.pixel_digest:
-        # Blank frames have equal pixels. The same bytes give another start after the camera's time zone is corrected.
-        return is_same_start or found.end_bytes_digest == stored.end_bytes_digest
-    if is_same_content(found.to_text(), stored_text):
-        return True
-    if not is_same_start:
-        return False
-    if result.begin and _plain_name(file) == _plain_name(raw.file) and Path(file).name != extract_file_name(raw.file):
-        # Compression by fpack changes all bytes, so that only the name and the header are left to compare.
-        return stored is None or found.n_processing_indications <= stored.n_processing_indications
-    return None if stored is None else False
 
 
 @lru_cache(maxsize=N_CACHED_HEADERS)

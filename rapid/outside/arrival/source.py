@@ -187,21 +187,26 @@ def read_raw(uri: str) -> bytes:
     StoreError
         Raised if its store is unavailable, which is a transient error.
     """
-    uri, detector, hdus = split_uri(uri)
-    data = _read_or_compressed(uri)
+    return select_detector(_read_or_compressed(split_uri(uri)[0]), uri)
+
+
+def select_detector(data: bytes, uri: str) -> bytes:
+    """Return the raw that a URI names in the bytes of its file, which may have several detectors."""
+    _, detector, hdus = split_uri(uri)
     return data if detector is None else extract_hdus(data, hdus)
 
 
 def _read_or_compressed(uri: str) -> bytes:
     """Read a file, or its compressed copy if it is gone: results keep the original URI when a raw is compressed later."""
     try:
-        return _read(uri)
+        return read_whole_file(uri)
     except NotFoundError:
         for compressed_uri in compressed_uris(uri):
             with contextlib.suppress(NotFoundError):
-                return _read(compressed_uri)
+                return read_whole_file(compressed_uri)
         raise
 
 
-def _read(uri: str) -> bytes:
+def read_whole_file(uri: str) -> bytes:
+    """Return the bytes of a file or an object. Raises like `read_raw`."""
     return read_object(uri) if is_s3_uri(uri) else read_file(str(url_to_path(uri)) if "://" in uri else str(Path(uri)))

@@ -89,6 +89,16 @@ class PublishedNight:
                     camera_rows[update.pipeline] = rows[camera.name]
         return True
 
+    def remove(self, exposure_id: int, pipeline: str) -> None:
+        """Forget what a pipeline has made of an exposure."""
+        with self._lock:
+            if exposure := self._exposures.get(exposure_id):
+                exposure.versions.pop(pipeline, None)
+                exposure.precedences.pop(pipeline, None)
+                exposure.summaries.pop(pipeline, None)
+                for rows in exposure.rows.values():
+                    rows.pop(pipeline, None)
+
     @property
     def n_exposures(self) -> int:
         """The number of exposures."""

@@ -1,7 +1,7 @@
 """Read documents of the results store; a damaged row is reported and does not hide the others.
 
 An unreadable summary is replaced by one made from the row's columns. Its exposure stays in the night as failed, with
-the reason. An unreadable detector result is left out and logged.
+the reason. An unreadable detector result is left out. Both raise an alert.
 """
 
 from collections.abc import Iterable
@@ -11,6 +11,7 @@ import structlog
 from pydantic import ValidationError
 from pydantic_core import from_json
 
+from rapid.base.runtime.progress import Progress, Stage
 from rapid.base.text.validation_errors import format_first_error
 from rapid.definitions.exposure.calib_trials import CalibTrials
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
@@ -23,6 +24,11 @@ IDENTITY_COLUMNS = ("run", "camera", "exposure", "day_obs", "seq_num", "pipeline
 NOTE_METRIC = "summary_note"
 """The metric in which a substitute for a damaged summary says why the original cannot be read."""
 
+ALERT_DURATION_S = 3600.0
+"""Time after its last reading for which a damaged row is reported."""
+
+_damaged_rows = Progress(Stage.RECORDS, silence_s=ALERT_DURATION_S)
+
 
 def read_summary(row: Any) -> ExposureSummary:
     """Return the summary of a row with the columns of ``exposure_summary``; a substitute if its document is damaged."""
@@ -31,6 +37,7 @@ def read_summary(row: Any) -> ExposureSummary:
     except (ValidationError, TypeError) as error:
         reason = f"stored summary cannot be read: {_describe_briefly(error)}"
         log.error("summary cannot be read", exposure_id=row.exposure, pipeline=row.pipeline, error=reason)
+        _report(f"the summary of exposure {row.exposure}")
         return ExposureSummary(
             **{name: getattr(row, name) for name in IDENTITY_COLUMNS},
             reason=GatherReason.TIMEOUT,
@@ -52,12 +59,18 @@ def read_results(rows: Iterable[Any]) -> list[DetectorResult]:
             result.areas = from_json(getattr(row, "areas", None) or "{}") or {}
             result.calib_trials = _read_calib_trials(row, result)
             result.has_expired_details = bool(getattr(row, "has_expired_details", None))
+            result.raw_revision = getattr(row, "raw_revision", None) or 0
             results.append(result)
         except (ValueError, TypeError) as error:
             log.error(
                 "result cannot be read", exposure_id=row.exposure, detector=row.detector, error=_describe_briefly(error)
             )
+            _report(f"detector {row.detector} of exposure {row.exposure}")
     return results
+
+
+def _report(what: str) -> None:
+    _damaged_rows.fail(f"{what} cannot be read", waited_s=ALERT_DURATION_S)  # No retry can help, so it counts at once.
 
 
 def _read_calib_trials(row: Any, result: DetectorResult) -> CalibTrials:

@@ -1,6 +1,7 @@
 """The results of single detectors in the results store."""
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
 import sqlalchemy as sa
@@ -9,13 +10,13 @@ from rapid.stores.results import schema
 from rapid.stores.results.afterburner import OutdatedError, join_results, keep_joined
 from rapid.stores.results.calib_uses import record_result_uses
 from rapid.stores.results.damaged_rows import read_results
+from rapid.stores.results.due_batches import mark_summary_due
 from rapid.stores.results.models import IMPORTED_PIPELINE, DetectorResult, ExposureSummary
 from rapid.stores.results.nights import without_index
+from rapid.stores.results.raw_changes import lock_changes
+from rapid.stores.results.schema import BATCH_COLUMNS
 from rapid.stores.results.sql import JsonText, SqlStore, cast_to_text, match_values, record_to_row, upsert
 from rapid.stores.results.trend_schema import queue_for_trends
-
-BATCH_COLUMNS = ("camera", "exposure", "run", "pipeline")
-"""The columns that identify a batch: all jobs of one pipeline on one exposure."""
 
 # These statements are built once, because they run for every CCD and building takes longer than executing them.
 _RESULT_KEYS = (*BATCH_COLUMNS, "detector")
@@ -26,6 +27,7 @@ _LOCK_RESULT = _RESULT_ID.with_only_columns(
     cast_to_text(_RESULT.areas, "areas"),
     cast_to_text(_RESULT.calib_trials, "calib_trials"),
     _RESULT.has_expired_details,
+    _RESULT.raw_revision,
     _RESULT.exposure,
     _RESULT.detector,
 ).with_for_update()
@@ -52,10 +54,21 @@ class DetectorResultStore(SqlStore):
         """Write a detector's result; it replaces an older one of the same run, exposure, pipeline and detector.
 
         Metrics that an afterburner (a slower pipeline that runs later) has added stay if both come from the same image.
+
+        Raises
+        ------
+        OutdatedError
+            Raised if its raw has been replaced, or its image type corrected, since it was read.
         """
-        with self._begin("cannot write detector_result") as connection:
+        with self._begin_result() as connection:
+            changes = lock_changes(connection, result.camera, result.exposure)
+            is_outdated = result.pipeline in changes.retired or not changes.is_of_current_raw(result)
+            if is_outdated and result.run == "prompt":
+                raise OutdatedError("its raw has changed meanwhile")
+
             stored = self._stored_result(connection, result, pipeline=result.pipeline)
             self._write_result(connection, result if stored is None else keep_joined(result, stored))
+            mark_summary_due(connection, result)
 
     def join_result(self, after: DetectorResult, *, pipeline: str) -> DetectorResult:
         """Add an afterburner's numbers to the result of their detector, in one transaction; return that result.
@@ -70,7 +83,7 @@ class DetectorResultStore(SqlStore):
         AfterburnerMergeError
             Raised if there is no such result, or if the afterburner measured another one.
         """
-        with self._begin("cannot write detector_result") as connection:
+        with self._begin_result() as connection:
             stored = self._stored_result(connection, after, pipeline=pipeline)
             if stored is None:
                 raise OutdatedError(f"exposure {after.exposure} has no {pipeline} of detector {after.detector}")
@@ -78,12 +91,16 @@ class DetectorResultStore(SqlStore):
             self._write_result(connection, joined)
         return joined
 
-    def _stored_result(
-        self, connection: sa.Connection, reference: DetectorResult, *, pipeline: str
-    ) -> DetectorResult | None:
+    @contextmanager
+    def _begin_result(self) -> Iterator[sa.Connection]:
+        with self._begin("cannot write detector_result") as connection:
+            if self.engine.dialect.name != "postgresql":
+                connection.exec_driver_sql("BEGIN IMMEDIATE")  # takes SQLite's single write lock
+            yield connection
+
+    @staticmethod
+    def _stored_result(connection: sa.Connection, reference: DetectorResult, *, pipeline: str) -> DetectorResult | None:
         """Return the stored result of a run, exposure, pipeline and detector, locked until the transaction ends."""
-        if self.engine.dialect.name != "postgresql":
-            connection.exec_driver_sql("BEGIN IMMEDIATE")  # takes SQLite's single write lock
         key = {name: getattr(reference, name) for name in _RESULT_KEYS} | {"pipeline": pipeline}
         results = read_results(connection.execute(_LOCK_RESULT, key).fetchall())
         return results[0] if results else None
@@ -97,7 +114,7 @@ class DetectorResultStore(SqlStore):
             result,
             areas=JsonText.of(result.areas),
             calib_trials=JsonText.of(result.calib_trials),
-            document=JsonText.of(result, without={"areas", "calib_trials", "has_expired_details"}),
+            document=JsonText.of(result, without={"areas", "calib_trials", "has_expired_details", "raw_revision"}),
         )
         upsert(connection, table, [row], _RESULT_KEYS)
         # A separate query, because SQLite below 3.35 has no RETURNING.

@@ -14,6 +14,7 @@ from rapid.definitions.pipeline.store import name_built_calib
 from rapid.stores.results import (
     alert_schema,
     changes_schema,
+    due_batches,
     due_schema,
     feature_schema,
     file_schema,
@@ -34,7 +35,17 @@ roles can share a store during an upgrade, and an upgrade can be rolled back."""
 
 KNOWN_REVISIONS = frozenset(f"{number:04}" for number in range(1, int(NEWEST_REVISION) + 1))
 
-SCHEMAS = (schema, file_schema, alert_schema, changes_schema, due_schema, feature_schema, log_schema, trend_schema)
+SCHEMAS = (
+    schema,
+    file_schema,
+    alert_schema,
+    changes_schema,
+    due_batches,
+    due_schema,
+    feature_schema,
+    log_schema,
+    trend_schema,
+)
 """The modules that define tables. Only those that are imported here are sure to be created."""
 
 METADATA = schema.metadata
@@ -58,6 +69,7 @@ ADDITIONS: Mapping[str, Callable[[sa.Connection], None] | None] = {
     "repair of lost results": due_schema.mark_regathered_nights,
     "trials of calibs": None,
     "expired details": None,
+    "revisions of raws, and due batches": None,
 }
 """Tables and columns that were added after revision `NEWEST_REVISION`, by a name for each change, oldest first.
 

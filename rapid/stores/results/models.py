@@ -154,6 +154,13 @@ class DetectorResult(JobKindMixin, NoExtraFieldsModel):
     )
     """Stored in a separate column too."""
 
+    raw_revision: int = Field(
+        default=0,
+        exclude_if=lambda revision: not revision,
+        description="Grows whenever its raw is retaken or its header corrected. Absent if that has not happened.",
+    )
+    """Stored in a separate column too."""
+
     timings: dict[str, float] = Field(default_factory=dict, description="Seconds per step; total_s, cpu_s, worker_s.")
     resources: dict[str, float] = Field(default_factory=dict, description="max_rss_mb, read_bytes, written_bytes.")
     products: dict[str, str] = Field(default_factory=dict, description="Keys in the products store, by kind.")
@@ -288,6 +295,16 @@ class ExposureSummary(JobKindMixin, NoExtraFieldsModel):
     def not_redone(self) -> dict[int, str]:
         """The detectors that keep an earlier result, because their new job has ended without one, with the reason."""
         return {number: reason for number in sorted(self.finished) if (reason := self.detectors[number].reason)}
+
+    @property
+    def kept_note(self) -> str:
+        """A sentence for wherever its grade is given, if it keeps an earlier result; otherwise empty."""
+        reasons = [status.reason for status in self.detectors.values() if status.state is DetectorState.FINISHED]
+        if not (reason := next(filter(None, reasons), None)):
+            return ""
+        n_kept = sum(map(bool, reasons))
+        subject = "It" if n_kept == len(reasons) else f"{n_kept} of {len(reasons)} CCDs"
+        return f"{subject} {reason.rstrip('.')}. The earlier result is kept."
 
     def _select_detectors(self, state: DetectorState) -> frozenset[int]:
         return frozenset(number for number, status in self.detectors.items() if status.state is state)

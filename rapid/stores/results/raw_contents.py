@@ -1,13 +1,21 @@
-"""Record fingerprints of the raws whose jobs were enqueued, so that a restarted head can tell which raws are new."""
+"""Record fingerprints of the raws whose jobs were enqueued, which say for the head and for every job what a raw is."""
 
-from collections.abc import Iterable
-from dataclasses import dataclass, field
+from collections.abc import Collection
+from dataclasses import dataclass, field, replace
+from datetime import datetime
 from typing import Any
 
 import sqlalchemy as sa
 
+from rapid.stores.results.raw_changes import REVISION_KEY, RawChanges
 from rapid.stores.results.schema import exposure_summary, raw_contents
-from rapid.stores.results.sql import SqlStore, match_night
+from rapid.stores.results.sql import SqlStore, match_night, upsert
+from rapid.stores.results.withdrawal import Withdrawal
+
+_COLUMNS = raw_contents.c
+_OF_EXPOSURE = sa.select(raw_contents).where(
+    _COLUMNS.camera == sa.bindparam("camera"), _COLUMNS.exposure == sa.bindparam("exposure")
+)
 
 
 @dataclass(frozen=True)
@@ -22,12 +30,15 @@ class StoredRawVersion:
         The fingerprint of the file's bytes, which stays the same if the same content is written again.
     uri_digest
         A hash of its URI.
+    start
+        The start of the exposure in its header [TAI].
     """
 
     size_bytes: int
     version_tag: str
     fingerprint: str = ""
     uri_digest: str = ""
+    start: datetime | None = None
 
 
 @dataclass(frozen=True)
@@ -44,16 +55,30 @@ class EnqueuedRaws:
 
     pipelines: frozenset[str] = frozenset()
     contents: dict[str, StoredRawVersion] = field(default_factory=dict)
+    changes: RawChanges = field(default_factory=RawChanges)
+
+    def is_current(self, key: str) -> bool:
+        """Return whether a raw is not known to be of an earlier take."""
+        return key not in self.contents or self.changes.belongs_to_current_take(self.contents[key].start)
 
 
-def format_raw_key(raw_key: tuple[int, bool]) -> str:
-    """Return the key in `EnqueuedRaws.contents` for a detector, and whether the raw is a guider file."""
-    return f"{raw_key[0]} guider" if raw_key[1] else str(raw_key[0])
+def _row_to_raws(row: Any) -> EnqueuedRaws:
+    contents, starts = {}, row.document.get("starts", {})
+    for key, values in row.document["raws"].items():
+        version = StoredRawVersion(*values)
+        # Earlier releases have the start only as the third part of a fingerprint.
+        start = starts.get(key) or "".join(version.fingerprint.split("|")[2:3])
+        contents[key] = replace(version, start=datetime.fromisoformat(start) if start else None)
+    return EnqueuedRaws(frozenset(row.document["pipelines"]), contents, RawChanges.model_validate(row.changes or {}))
 
 
-def _document_to_raws(document: dict[str, Any]) -> EnqueuedRaws:
-    contents = {detector: StoredRawVersion(*content) for detector, content in document["raws"].items()}
-    return EnqueuedRaws(frozenset(document["pipelines"]), contents)
+def _make_document(raws: EnqueuedRaws) -> dict[str, Any]:
+    versions = raws.contents.items()
+    return {
+        "pipelines": sorted(raws.pipelines),
+        "raws": {key: [raw.size_bytes, raw.version_tag, raw.fingerprint, raw.uri_digest] for key, raw in versions},
+        "starts": {key: raw.start.isoformat() for key, raw in versions if raw.start and not raw.fingerprint},
+    }
 
 
 class EnqueuedRawStore(SqlStore):
@@ -61,35 +86,35 @@ class EnqueuedRawStore(SqlStore):
 
     def get(self, camera: str, exposure: int) -> EnqueuedRaws:
         """Return the enqueued raws of an exposure; empty if there are none."""
-        columns = raw_contents.c
-        rows = self._fetch(sa.select(columns.document).where(columns.camera == camera, columns.exposure == exposure))
-        return _document_to_raws(rows[0].document) if rows else EnqueuedRaws()
+        rows = self._fetch(_OF_EXPOSURE, {"camera": camera, "exposure": exposure})
+        return _row_to_raws(rows[0]) if rows else EnqueuedRaws()
 
     def of_night(self, camera: str, day_obs: int) -> dict[int, EnqueuedRaws]:
         """Return the enqueued raws of an observing day, by exposure id."""
-        columns = raw_contents.c
-        is_of_night = match_night(columns.exposure, day_obs)
-        rows = self._fetch(sa.select(columns.exposure, columns.document).where(columns.camera == camera, is_of_night))
-        return {row.exposure: _document_to_raws(row.document) for row in rows}
+        statement = sa.select(raw_contents).where(_COLUMNS.camera == camera, match_night(_COLUMNS.exposure, day_obs))
+        return {row.exposure: _row_to_raws(row) for row in self._fetch(statement)}
 
-    def put(self, camera: str, enqueued: Iterable[tuple[int, EnqueuedRaws]]) -> None:
-        """Write the enqueued raws of exposures, in place of earlier entries."""
-        rows = [
-            {
-                "camera": camera,
-                "exposure": exposure,
-                "document": {
-                    "pipelines": sorted(raws.pipelines),
-                    "raws": {detector: list(vars(content).values()) for detector, content in raws.contents.items()},
-                },
-            }
-            for exposure, raws in enqueued
-        ]
-        self._upsert(raw_contents, rows, ("camera", "exposure"))
+    def put(self, camera: str, exposure: int, raws: EnqueuedRaws, *, withdrawn_detectors: Collection[int] = ()) -> None:
+        """Write the record of an exposure. Delete the results of retired pipelines, and those of an earlier take."""
+        changes = raws.changes.model_dump(mode="json", exclude_defaults=True)
+        row = {"camera": camera, "exposure": exposure, "document": _make_document(raws), "changes": changes}
+        with self._begin("cannot write raw_contents") as connection:
+            if changes:
+                self._lock(connection, exposure)  # The writers of summaries take this lock before that of the row.
+            upsert(connection, raw_contents, [row], ("camera", "exposure"))
 
-    def complete_pipelines(self, camera: str, exposure: int, *, run: str = "prompt") -> frozenset[str]:
-        """Return the pipelines with a complete summary of an exposure."""
-        statement = sa.select(exposure_summary.c.pipeline).filter_by(
-            camera=camera, exposure=exposure, run=run, newest=True, is_complete=True
+            withdrawal = Withdrawal(connection, camera, exposure)
+            if withdrawn_detectors:
+                withdrawal.delete_detectors(raws.pipelines, withdrawn_detectors)
+            for pipeline in raws.changes.retired:
+                withdrawal.delete_pipeline(pipeline)
+
+    def complete_pipelines(self, camera: str, exposure: int, *, revision: int = 0) -> frozenset[str]:
+        """Return the pipelines with a complete prompt summary of a revision of an exposure's raws."""
+        columns = exposure_summary.c
+        statement = sa.select(columns.pipeline).filter_by(
+            camera=camera, exposure=exposure, run="prompt", newest=True, is_complete=True
         )
+        if revision:
+            statement = statement.where(columns.document[("control", REVISION_KEY)].as_integer() == revision)
         return frozenset(row.pipeline for row in self._fetch(statement))

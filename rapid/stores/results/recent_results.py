@@ -14,8 +14,8 @@ import sqlalchemy as sa
 
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.stores.results.damaged_rows import read_results, read_summary
-from rapid.stores.results.detector_results import BATCH_COLUMNS
 from rapid.stores.results.models import DetectorResult
+from rapid.stores.results.schema import BATCH_COLUMNS
 from rapid.stores.results.store import ResultsStore
 
 N_RESULTS_PER_DETECTOR = 4

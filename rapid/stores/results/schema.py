@@ -24,14 +24,17 @@ from sqlalchemy.schema import SchemaItem
 
 metadata = MetaData()
 
+BATCH_COLUMNS = ("camera", "exposure", "run", "pipeline")
+"""The columns that identify a batch: all jobs of one pipeline on one exposure."""
+
 BigKey = BigInteger().with_variant(Integer, "sqlite")
 """SQLite numbers rows automatically only with an INTEGER key."""
 
 
-def camera_table(name: str, *schema_items: SchemaItem) -> Table:
+def camera_table(name: str, *schema_items: SchemaItem, **options: Any) -> Table:
     """Return a table with the columns ``id`` and ``camera``, followed by the given columns, constraints and indexes."""
     key = Column("id", BigKey, primary_key=True, autoincrement=True)
-    return Table(name, metadata, key, Column("camera", String(64), nullable=False), *schema_items)
+    return Table(name, metadata, key, Column("camera", String(64), nullable=False), *schema_items, **options)
 
 
 def _history_columns() -> tuple[Column[Any], ...]:
@@ -68,6 +71,7 @@ detector_result = camera_table(
     Column("areas", JSON, nullable=True),  # `DetectorResult.areas`: metrics on a grid over the detector
     Column("calib_trials", JSON, nullable=True),
     Column("has_expired_details", Boolean, nullable=True),
+    Column("raw_revision", Integer, nullable=True),
     UniqueConstraint("camera", "exposure", "run", "pipeline", "detector", name="uq_detector_result"),
     Index("ix_detector_result_day", "camera", "day_obs"),
 )
@@ -241,5 +245,6 @@ raw_contents = Table(
     Column("camera", String(64), primary_key=True),
     Column("exposure", BigInteger, primary_key=True, autoincrement=False),
     Column("document", JSON, nullable=False),
+    Column("changes", JSON, nullable=True),  # `RawChanges`
 )
 """Fingerprints of the raws whose jobs were enqueued: one row per exposure, 10 kB for LSSTCam."""

@@ -20,14 +20,16 @@ from rapid.redaction import remember_url
 from rapid.stores.results import schema
 from rapid.stores.results.changes_schema import count_change
 from rapid.stores.results.damaged_rows import IDENTITY_COLUMNS, read_summary
-from rapid.stores.results.detector_results import BATCH_COLUMNS, DetectorResultStore, identify_batch
+from rapid.stores.results.detector_results import DetectorResultStore, identify_batch
 from rapid.stores.results.due import DueStore
 from rapid.stores.results.due_schema import DueWork, mark_summary
 from rapid.stores.results.engine import open_engine
 from rapid.stores.results.failures import FailureStore
 from rapid.stores.results.models import IMPORTED_PIPELINE, NOT_REDONE, ExposureSummary, Scalar
 from rapid.stores.results.nights import NightCounts, exposures_of_night, night_stamp, without_index
+from rapid.stores.results.raw_changes import lock_changes
 from rapid.stores.results.registry import CalibRegistry
+from rapid.stores.results.schema import BATCH_COLUMNS
 from rapid.stores.results.sql import cast_to_text, match_record, match_values, record_to_document, record_to_row, upsert
 
 __all__ = ["ResultsStore", "open_results"]
@@ -89,7 +91,8 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
         Raises
         ------
         LeaseLostError
-            Raised if a gather with a higher fencing token has written this version, so this gather has lost its lease.
+            Raised if a gather with a higher fencing token has written this version, so this gather has lost its lease,
+            or if the pipeline was chosen for a wrong image type.
         """
         table = schema.exposure_summary
         is_same_batch = match_record(table, summary, BATCH_COLUMNS)
@@ -98,7 +101,9 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
             self._lock(connection, summary.exposure)
             stored_query = sa.select(table.c.document).where(is_same_batch & (table.c.version == summary.version))
             stored_document = connection.execute(stored_query).scalar_one_or_none()
-            if stored_document is not None and stored_document.get("token", 0) > summary.token:
+            is_overtaken = stored_document is not None and stored_document.get("token", 0) > summary.token
+            is_retired = summary.pipeline in lock_changes(connection, summary.camera, summary.exposure).retired
+            if is_overtaken or (is_retired and summary.run == "prompt"):
                 description = f"summary {summary.version} of {summary.pipeline} of exposure {summary.exposure}"
                 raise LeaseLostError(f"the lease on {description} was given to another process", what=description)
             upsert(connection, table, [record_to_row(table, summary, newest=True)], (*BATCH_COLUMNS, "version"))

@@ -2,6 +2,7 @@
 
 import pytest
 
+from tests.chaos.histories import NUMBERINGS, HistoryNight
 from tests.chaos.losses import LossNight
 
 
@@ -9,3 +10,9 @@ from tests.chaos.losses import LossNight
 @pytest.mark.parametrize("seed", [1, 2])
 def test_lost_raws_late_calibs_patterns_and_failures_lose_and_hide_nothing(tmp_path, monkeypatch, seed):
     LossNight(tmp_path, monkeypatch, seed=seed).play()
+
+
+@pytest.mark.slow("starts all roles, and waits for a master and for raws that return")
+@pytest.mark.parametrize(("seed", "numbering"), list(enumerate(NUMBERINGS)))
+def test_every_history_of_files_ends_with_the_grades_of_the_images_that_were_taken(tmp_path, seed, numbering):
+    HistoryNight(tmp_path, numbering, seed=seed).play()

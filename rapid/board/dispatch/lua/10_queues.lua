@@ -102,14 +102,14 @@ end
 
 -- The fields of a batch that encode_jobs needs.
 local function read_job_fields(c, batch)
-  return redis.call('HMGET', c.P .. 'batch:' .. batch, 'spec', 'posted_ms', 'replaced_ms')
+  return redis.call('HMGET', c.P .. 'batch:' .. batch, 'spec', 'posted_ms')
 end
 
 -- Encode the message that gives a worker jobs of one batch. Each entry is: detector, URI of the raw, attempt, token.
 local function encode_jobs(c, batch, entries, class, lease_ms, claimed_ms, fields)
-  local spec, posted_ms, replaced_ms = unpack(fields)
+  local spec, posted_ms = unpack(fields)
   return cjson.encode({batch = batch, jobs = entries, mode = c.mode, priority = class, lease_ms = lease_ms, posted_ms = tonumber(posted_ms),
-    claimed_ms = claimed_ms, replaced_ms = tonumber(replaced_ms or '')}) .. '\n' .. spec
+    claimed_ms = claimed_ms}) .. '\n' .. spec
 end
 
 -- Lease jobs of one batch to a worker. Returns the message for it: the jobs as JSON, a newline, and the batch's spec.

@@ -16,6 +16,17 @@ local function reset_detector(c, batch, detector, uri)
   redis.call('SADD', P .. 'unsettled:' .. batch, detector)
 end
 
+-- Take a job from its queue, its timer or its worker. Returns whether there was one.
+local function withdraw_job(c, batch, detector, pool)
+  local job = make_job_id(batch, detector)
+  local token, id, class, _, state = read_detector_lease(c, batch, detector)
+  if state == 'held' then
+    end_lease(c, batch, detector, token, id, class, 'expired')
+    return true
+  end
+  return unqueue(c, job, pool, detector) + redis.call('ZREM', c.P .. 'timers', 'R' .. job) > 0
+end
+
 -- Queue detectors again, and request one new summary after them.
 local function requeue_detectors(c, batch, detectors, pool, score)
   if #detectors > 0 then
@@ -60,6 +71,52 @@ redis.register_function('rapid_v1_redo', function(keys, args)
   return #detectors
 end)
 
+-- remove_outdated: ARGV batch, revision of the raws or ''. Removes a batch that was enqueued for an earlier revision, or for
+-- any, with its jobs and its dead letters. Returns the last version of a summary that it has made or begun.
+register_freeing('rapid_v1_remove_outdated', function(keys, args)
+  local c, batch = context(keys), args[1]
+  local fields = read_batch(c, batch, 'spec', 'pool', 'version', 'gathering')
+  if not fields.spec or (cjson.decode(fields.spec).control.raw_revision or 0) >= (tonumber(args[2]) or math.huge) then
+    return 0
+  end
+
+  for _, detector in ipairs(redis.call('SMEMBERS', c.P .. 'expected:' .. batch)) do
+    local job = make_job_id(batch, detector)
+    withdraw_job(c, batch, detector, fields.pool)
+    redis.call('DEL', c.P .. 'dead:' .. job)
+    redis.call('ZREM', c.P .. 'dead', job)
+  end
+  delete_batch(c, batch)
+  return fields.version + fields.gathering
+end)
+
+-- discard: ARGV batch, detector or '' for all. Fails jobs that are queued, running or delayed. Returns their number.
+register_freeing('rapid_v1_discard', function(keys, args)
+  local c, batch, n_discarded = context(keys), args[1], 0
+  local pool = read_batch(c, batch, 'pool').pool
+  for _, detector in ipairs(redis.call('SMEMBERS', c.P .. 'expected:' .. batch)) do
+    if (args[2] == '' or args[2] == detector) and withdraw_job(c, batch, detector, pool) then
+      settle(c, batch, detector, 'failed', 'an operator has discarded its job')
+      reschedule_after_result(c, batch)
+      n_discarded = n_discarded + 1
+    end
+  end
+  return n_discarded
+end)
+
+-- regather: ARGV batch. Asks for a new summary, unless one is being made. Returns 0 for an unknown batch.
+register_freeing('rapid_v1_regather', function(keys, args)
+  local c, batch = context(keys), args[1]
+  local gathering = read_batch(c, batch, 'gathering').gathering
+  if gathering == '0' then
+    request_regather(c, batch)
+    schedule_gather(c, batch)
+  end
+  return gathering and 1 or 0
+end)
+
+-- Only the heads of version 0.7.0 call take_again and move_raws.
+
 -- take_again: ARGV batch, raws (JSON: detector, URI), the exposure's new metadata (JSON). For an exposure that was retaken
 -- under the same id. Finished detectors are processed again, and running jobs on the old raws lose their leases. Queued
 -- jobs will read the new raws anyway. The return values are those of redo.
@@ -73,7 +130,7 @@ redis.register_function('rapid_v1_take_again', function(keys, args)
   if f[3] == '1' then
     return -2
   end
-  redis.call('HSET', P .. 'batch:' .. batch, 'info', args[3], 'replaced_ms', c.now)
+  redis.call('HSET', P .. 'batch:' .. batch, 'info', args[3])
   local detectors = {}
   for detector, uri in pairs(cjson.decode(args[2])) do
     local reason = redis.call('HGET', P .. 'reasons:' .. batch, detector) or ''

@@ -34,7 +34,8 @@ from rapid.outside.arrival.link_folders import RECORD_NAME
 from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion
 from rapid.stores.results.store import open_results
 from rapid.system.running_system import write_running_settings
-from rapid.worker.run import RawInput, RawUnavailableError, make_frame
+from rapid.worker.raw_errors import RawRemovedError
+from rapid.worker.run import RawInput, make_frame
 from tests.support.records import make_result, make_summary
 
 DUSK = datetime.fromisoformat("2026-06-15T01:00:00")
@@ -93,7 +94,7 @@ class Site:
             results.put_result(result)
             results.put_summary(make_summary(info.seq_num, info=metadata, verdict=Verdict(judgement=grade), **common))
             enqueued = EnqueuedRaws(contents={str(info.detector): version})
-            EnqueuedRawStore(results.engine).put("History", [(info.exposure_id, enqueued)])
+            EnqueuedRawStore(results.engine).put("History", info.exposure_id, enqueued)
         self.objects[info.exposure_id], self.grades[info.exposure_id] = info.object_name, grade
 
     def change_files(self) -> None:
@@ -235,7 +236,7 @@ def test_a_worker_refuses_a_file_that_has_become_another_exposure(make_site):
     site = make_site(0)
     site.observe()
     path, camera = site.raws / "M13" / "light_1.fits", load_camera(str(site.camera_file))
-    with pytest.raises(RawUnavailableError, match="another exposure"):
+    with pytest.raises(RawRemovedError, match="another exposure"):
         make_frame(RawInput(str(path), path.read_bytes(), exposure_id=min(site.objects)), camera=camera)
 
 

@@ -399,6 +399,6 @@ def test_a_command_on_read_only_data_settles_a_copy(local, tmp_path):
 
 def test_the_list_of_keepers_warns_of_unprocessed_exposures(local, tmp_path):
     expose(local, FIRST, 1)
-    enqueued = [(FIRST * 100_000 + seq_num, EnqueuedRaws(frozenset({"quicklook"}))) for seq_num in (1, 2, 3)]
-    EnqueuedRawStore(local.engine).put(CAMERA, enqueued)
+    for seq_num in (1, 2, 3):
+        EnqueuedRawStore(local.engine).put(CAMERA, FIRST * 100_000 + seq_num, EnqueuedRaws(frozenset({"quicklook"})))
     assert "may still change: 2 exposures not processed yet" in run_keep(tmp_path).stderr

@@ -1,4 +1,4 @@
-"""A summary keeps each stored result until a new one has replaced it, unless the exposure was taken again (I12)."""
+"""A summary keeps each stored result until a new one has replaced it (I12)."""
 
 from contextlib import closing
 from datetime import datetime
@@ -78,9 +78,9 @@ def test_new_and_kept_results_are_combined(exposure):
     )
 
 
-def test_the_result_of_an_earlier_take_is_neither_kept_nor_restored(exposure):
-    second = exposure.maker.make_summary(exposure.make_job(2, DetectorState.FAILED, begin=LATER))
-    assert second.finished == {93}
+def test_the_result_of_an_earlier_take_is_not_restored(exposure):
+    second = summarise(exposure.make_job(2, DetectorState.FAILED, begin=LATER), run="prompt")
+    exposure.results.put_summary(second)
     assert repair_summary(second, exposure.results, exposure.products, requirements=None) is None
 
 

@@ -6,9 +6,11 @@ from collections.abc import Iterator
 import pytest
 
 from rapid.definitions.camera.store import load_camera
-from rapid.head.exposures import EnqueuedRawsStore
-from rapid.outside.arrival.arrival_filter import RawRelation
+from rapid.head.exposures import ArrivingExposure, EnqueuedRawsStore
+from rapid.head.raw_update import RawUpdate
 from rapid.outside.arrival.models import RawVersion
+from rapid.outside.arrival.raw_relation import RawRelation
+from rapid.stores.results.raw_contents import EnqueuedRaws
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.raws import raw_name
 from tests.support.records import make_summary
@@ -29,17 +31,10 @@ def record_enqueued_raw(
     results: ResultsStore, content: RawVersion = RAW, *, pipelines: tuple[str, ...] = ("quicklook",)
 ) -> EnqueuedRawsStore:
     """Record a raw as enqueued by one head; return the store as the next head loads it."""
-
-    async def run() -> None:
-        memory = EnqueuedRawsStore(load_camera("LSSTCam"), results)
-        writing = asyncio.create_task(memory.run())
-        before = await asyncio.create_task(memory.read(EXPOSURE))  # the other task has begun before this one
-        before.add(pipelines, {DETECTOR_KEY: content})
-        memory.write_soon(EXPOSURE, before)
-        writing.cancel()  # a head that stops flushes its unwritten records
-        await asyncio.gather(writing, return_exceptions=True)
-
-    asyncio.run(run())
+    update = RawUpdate(EnqueuedRaws())
+    update.add(DETECTOR_KEY, content, None)
+    update.choose_pipelines(set(pipelines), retired=set())
+    asyncio.run(EnqueuedRawsStore(load_camera("LSSTCam"), results).write(ArrivingExposure(EXPOSURE), update))
     return EnqueuedRawsStore(load_camera("LSSTCam"), results)
 
 
@@ -86,5 +81,5 @@ def test_nothing_is_done_without_a_complete_summary(results):
     ],
 )
 def test_the_next_head_knows_a_raw_that_was_replaced_meanwhile(results, now, is_replaced):
-    before = asyncio.run(record_enqueued_raw(results).read(EXPOSURE))
-    assert (before.compare(DETECTOR_KEY, now) is RawRelation.REPLACEMENT) is is_replaced
+    before = asyncio.run(record_enqueued_raw(results).read(ArrivingExposure(EXPOSURE)))
+    assert (RawUpdate(before).add(DETECTOR_KEY, now, None) is RawRelation.REPLACEMENT) is is_replaced

@@ -1,34 +1,25 @@
-"""Jobs follow raws that are missing, moved or retaken, and no result of a replaced raw remains."""
+"""Jobs wait for a store, and end if their raws are replaced or an operator discards them."""
 
 import asyncio
+from collections import Counter
 
 import pytest
+from typer.testing import CliRunner
 
 from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
-from rapid.board.dispatch.models import EventKind
-from rapid.board.dispatch.redo import RedoSkipped, move_raws, process_replaced
+from rapid.board.dispatch.redo import list_delayed_jobs, remove_outdated_batch
+from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import LeaseLostError
 from rapid.head.services.lost_results import LostResultRestorer
 from rapid.head.services.protocol import LeaderContext
 from rapid.stores.results.models import DetectorState
+from rapid.stores.results.raw_changes import REVISION_KEY
 from rapid.stores.results.store import open_results
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 from tests.support.records import make_result, make_summary
 
 RAW_MISSING_ERROR = {"code": "not_found", "message": "no raw", "retry": "wait"}
-
-
-@pytest.fixture
-async def call_as_head(board: JobQueue, valkey):
-    """Call the job queue's functions as the leading head does."""
-    other = AsyncJobQueue(valkey.url, board.instrument)
-
-    async def ask(function, seq_num: int, raws: dict[int, str], **more):
-        return await other.execute(function, make_key(seq_num), raws, **more)
-
-    yield ask
-    await other.close()
 
 
 def test_a_job_whose_raw_is_missing_is_retried_with_backoff_indefinitely(board: JobQueue) -> None:
@@ -47,37 +38,49 @@ def test_a_job_whose_raw_is_missing_is_retried_with_backoff_indefinitely(board: 
     assert board.complete(job, {}) is None
 
 
-async def test_a_job_gets_the_new_uri_of_a_moved_raw_and_runs_at_once(board: JobQueue, call_as_head) -> None:
-    board.post(make_spec(1, [0, 1]))
-    job = board.claim(worker())
-    board.fail(job, RAW_MISSING_ERROR)
-    assert await call_as_head(move_raws, 1, {0: "/archive/0", 1: "/archive/1", 7: "/archive/7"}) == 2
-    assert await call_as_head(move_raws, 1, {0: "/archive/0"}) == 0
-    board.tick()
-    uris = {board.claim(worker(name)).raw_uri for name in ("w0", "w1")}
-    assert uris == {"/archive/0", "/archive/1"}
-    assert await call_as_head(move_raws, 9, {0: "/x"}) is RedoSkipped.BATCH_NOT_FOUND
-
-
-async def test_the_results_of_a_replaced_raw_are_recomputed(board: JobQueue, call_as_head) -> None:
-    board.post(make_spec(1, [0, 1, 2, 3], arrived=[0, 1, 2]))
-    board.complete(board.claim(worker("w0")), {"sky_level_adu": 1.0})
+def test_a_batch_of_an_earlier_revision_is_removed_with_all_its_jobs(board: JobQueue) -> None:
+    key = make_key(1)
+    board.post(make_spec(1, [0, 1, 2, 3, 4], arrived=[0, 1, 2, 3]).model_copy(update={"version": 2}))
+    board.fail(board.claim(worker("w0")), RAW_MISSING_ERROR)
+    board.fail(board.claim(worker("w0")), {"code": "broken", "retry": "never"})
     running = board.claim(worker("w1"))
-    done = {0, 1, 2} - {running.detector}
-    raws = {detector: f"/new/{detector}" for detector in range(3)}
-    assert await call_as_head(process_replaced, 1, raws, info={"physical_filter": "i_39"}) == 2
-    assert board.state(make_key(1)).info == {"physical_filter": "i_39"}
+
+    assert board.execute(remove_outdated_batch, key, revision=1) == 2
+
+    assert (board.state(key), board.dead_letters(), board.execute(list_delayed_jobs)) == (None, [], [])
+    assert board.claim(worker("w0"), timeout_s=0) is None
     with pytest.raises(LeaseLostError):
-        board.complete(running, {"sky_level_adu": 1.0})
-    jobs = [board.claim(worker(name)) for name in ("w0", "w1", "w2")]
-    assert {job.raw_uri for job in jobs} == {"/new/0", "/new/1", "/new/2"}
-    assert running.replaced_ms is None
-    assert all(running.claimed_ms <= job.replaced_ms <= job.claimed_ms for job in jobs)
-    assert done < {job.detector for job in jobs}
-    for job in jobs:
-        board.complete(job, {"sky_level_adu": 2.0})
-    finished = [event.data for event in board.events("0") if event.kind is EventKind.JOB_FINISHED]
-    assert [data["sky_level_adu"] for data in finished] == [1.0, 2.0, 2.0, 2.0]
+        board.complete(running, {})
+
+
+def test_a_batch_of_the_present_revision_stays(board: JobQueue) -> None:
+    board.post(make_spec(1, [0]).model_copy(update={"control": {REVISION_KEY: 3}}))
+    board.execute(remove_outdated_batch, make_key(1), revision=3)
+    assert board.state(make_key(1)) is not None
+
+    board.execute(remove_outdated_batch, make_key(1))
+    assert board.state(make_key(1)) is None
+
+
+def test_an_operator_can_discard_jobs_that_wait_run_or_are_queued(board: JobQueue, valkey) -> None:
+    def run(*arguments: str):
+        return CliRunner().invoke(app, ["jobs", *arguments, "--camera", board.instrument, "--redis", valkey.url])
+
+    board.post(make_spec(1, [0, 1, 2, 3]))
+    board.complete(board.claim(worker()), {})
+    waiting = board.claim(worker())
+    board.fail(waiting, RAW_MISSING_ERROR)
+    running = board.claim(worker())
+    assert f"waiting   {waiting.job_id}" in run("failed").output
+
+    assert run("discard", waiting.job_id).exit_code == 0
+    assert [run("discard", job_id).exit_code for job_id in (waiting.job_id, "nonsense", "a.1.b.c")] == [1, 1, 1]
+    assert run("discard", make_key(1).id).exit_code == 0
+
+    states = Counter(status.state for status in board.next_gather("g0", timeout_s=0).detectors.values())
+    assert states == {DetectorState.FINISHED: 1, DetectorState.FAILED: 3}
+    with pytest.raises(LeaseLostError):
+        board.complete(running, {})
 
 
 @pytest.mark.parametrize("version", [0, 2])

@@ -5,7 +5,7 @@ import redis
 
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind, GatherJob, Priority, WorkerMode
-from rapid.board.dispatch.redo import process_replaced, redo
+from rapid.board.dispatch.redo import redo
 from rapid.board.dispatch.settings import BACKLOG_AGE_MS, BATCH_TTL_MS
 from rapid.board.dispatch.waiting import list_newly_quarantined
 from rapid.display.live.follower import N_RECENT_BATCHES
@@ -169,15 +169,11 @@ def test_jobs_that_have_left_the_backlog_are_trimmed(board, list_detector_keys):
     assert board.state(key).detectors[0].state is DetectorState.SUPERSEDED
 
 
-@pytest.mark.parametrize("is_retaken", [False, True], ids=["redo", "retake"])
-def test_a_detector_of_a_trimmed_batch_is_processed_again(board, is_retaken):
+def test_a_detector_of_a_trimmed_batch_is_processed_again(board):
     key = process(board)
     post_newer_batches(board)
 
-    if is_retaken:
-        board.execute(process_replaced, key, {1: "/new.fits"}, info={})
-    else:
-        board.execute(redo, key, {1: "/new.fits"})
+    board.execute(redo, key, {1: "/new.fits"})
 
     assert run_jobs(board) == ["/new.fits"]
     assert [(gather.version, gather.finished) for gather in run_gathers(board)] == [(2, {0, 1, 2})]

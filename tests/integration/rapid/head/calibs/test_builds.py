@@ -7,8 +7,7 @@ from payloads.isr.linearity import correct, make_linearity_splines
 from payloads.verification.models import Verification
 from rapid.errors import PayloadError
 from rapid.stores.results.models import CalibState
-from rapid.worker.raw_reader import RawGoneError, RawRemovedError
-from rapid.worker.run import RawUnavailableError
+from rapid.worker.raw_errors import RawGoneError, RawRemovedError
 from tests.integration.rapid.head.calibs.lab import A00, Lab
 
 LEVELS = (500, 1500, 4000, 8000, 15_000, 25_000, 40_000, 55_000, 70_000, 90_000, 105_000)
@@ -224,16 +223,15 @@ def test_a_campaign_does_not_wait_for_a_raw_that_was_measured_and_then_deleted(l
     exposure = lab.take("bias")
     lab.process(exposure)
     lab.taken[exposure][1].unlink()
-    with pytest.raises(RawRemovedError, match="its raw is gone") as caught:
+    with pytest.raises(RawRemovedError, match="its raw is gone"):
         lab.process(exposure, run="campaign")
-    assert caught.value.retry == "never"
 
 
-def test_the_newest_exposure_waits_for_its_raw_only_if_it_has_no_result(lab, tmp_path):
+def test_the_newest_exposure_fails_without_its_raw_only_if_it_has_no_result(lab, tmp_path):
     exposure = lab.take("bias")
     _, raw = lab.taken[exposure]
     moved = raw.rename(tmp_path / "away")
-    with pytest.raises(RawUnavailableError):
+    with pytest.raises(RawRemovedError):
         lab.process(exposure)
 
     moved.rename(raw)
@@ -241,13 +239,3 @@ def test_the_newest_exposure_waits_for_its_raw_only_if_it_has_no_result(lab, tmp
     raw.unlink()
     with pytest.raises(RawGoneError):
         lab.process(exposure)
-
-
-@pytest.mark.parametrize(("claimed_ms", "error"), [(1000, RawUnavailableError), (600_000, RawGoneError)])
-def test_a_replaced_raw_is_not_given_up_before_the_head_can_have_recorded_a_retake(lab, claimed_ms, error):
-    exposure = lab.take("bias")
-    lab.process(exposure)
-    lab.taken[exposure][1].unlink()
-    job = lab.make_job(exposure, "bias", (), "prompt", {})
-    with pytest.raises(error):
-        lab.worker.run_job(job.model_copy(update={"replaced_ms": 0, "claimed_ms": claimed_ms}))

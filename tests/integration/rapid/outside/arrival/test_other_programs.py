@@ -16,14 +16,15 @@ from rapid.definitions.exposure.processed_files import load_rules
 from rapid.definitions.exposure.reader import read_info
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import TruncatedRawError
-from rapid.head.exposures import EnqueuedRawsRecord
-from rapid.outside.arrival.arrival_filter import ArrivalFilter, RawRelation, compare_raws
+from rapid.head.raw_update import RawUpdate
+from rapid.outside.arrival.arrival_filter import ArrivalFilter
 from rapid.outside.arrival.decide import FileKind, SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import inspect_file, make_raw_version
 from rapid.outside.arrival.listing import RawListing
 from rapid.outside.arrival.models import RawArrived, RawQuarantined
+from rapid.outside.arrival.raw_relation import RawRelation, compare_raws
 from rapid.outside.arrival.source import open_source, read_raw
 from rapid.stores.results.raw_contents import EnqueuedRaws
 from rapid.system.standalone.exposures import read_exposures
@@ -67,7 +68,7 @@ def content(path, camera):
     [
         pytest.param(None, {f"SOLVED{n}": n for n in range(60)}, RawRelation.TOUCHED, id="a solver adds keys"),
         pytest.param(None, {"FILTER": "V"}, RawRelation.HEADER_UPDATE, id="the filter is corrected"),
-        pytest.param(make_pixels() / 65535.0, {"CALSTAT": "BD"}, RawRelation.DUPLICATE, id="calibrated in place"),
+        pytest.param(make_pixels() / 65535.0, {"CALSTAT": "BD"}, RawRelation.PROCESSED_COPY, id="calibrated in place"),
         pytest.param(make_pixels(1), {}, RawRelation.REPLACEMENT, id="taken again"),
     ],
 )
@@ -313,9 +314,9 @@ def test_ten_frames_a_second_get_ids_that_survive_a_restart(tmp_path, camera, ti
     assert [raw.info.exposure_id for raw in raws] == list(range(first, first + 30))
     for raw, path in zip(raws, paths, strict=True):
         assert read_info(read_raw(raw.uri), uri=raw.uri, camera=camera)[0] == raw.info
-        look, exposure = inspect_raw_file(path, camera), EnqueuedRawsRecord(EnqueuedRaws())
-        exposure.add([], {(0, False): make_raw_version(raw.uri, look.stat_signature, look.fingerprint_text)})
-        posted[raw.info.exposure_id] = exposure.enqueued_raws
+        look, exposure = inspect_raw_file(path, camera), RawUpdate(EnqueuedRaws())
+        exposure.add((0, False), make_raw_version(raw.uri, look.stat_signature, look.fingerprint_text), None)
+        posted[raw.info.exposure_id] = exposure.record
     restarted = SequenceNumberAssigner(camera, lambda _day_obs: posted)
     assert [restarted.resolve_uri(str(path)) for path in reversed(paths)] == [raw.uri for raw in reversed(raws)]
 
@@ -346,10 +347,10 @@ def test_a_listing_has_the_raws_of_a_fast_series_under_their_posted_numbers_and_
         write(
             root / f"zz_{number}.fits", make_pixels(number) / 65535.0, **{"DATE-OBS": f"2026-11-21T03:00:00.{number}5"}
         )
-        look, exposure = inspect_raw_file(path, camera), EnqueuedRawsRecord(EnqueuedRaws())
+        look, exposure = inspect_raw_file(path, camera), RawUpdate(EnqueuedRaws())
         raw = numbers.assign(look.header)
-        exposure.add([], {(0, False): make_raw_version(raw.uri, look.stat_signature, look.fingerprint_text)})
-        posted[raw.info.exposure_id] = exposure.enqueued_raws, raw.uri
+        exposure.add((0, False), make_raw_version(raw.uri, look.stat_signature, look.fingerprint_text), None)
+        posted[raw.info.exposure_id] = exposure.record, raw.uri
     listing = RawListing(str(root), camera, lambda _day_obs: {key: raws for key, (raws, _) in posted.items()})
     listed = {exposure_id: raws.raws[0] for exposure_id, raws in listing.night(20261120).items()}
     assert listed == {exposure_id: uri for exposure_id, (_, uri) in posted.items()}

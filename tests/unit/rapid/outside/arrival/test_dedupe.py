@@ -8,9 +8,10 @@ from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identity import identify_exposure
 from rapid.definitions.exposure.models import ExposureInfo
-from rapid.head.exposures import EnqueuedRawsRecord
-from rapid.outside.arrival.arrival_filter import ArrivalFilter, Deduplicator, RawIdentity, RawRelation, format_uri
+from rapid.head.raw_update import RawUpdate
+from rapid.outside.arrival.arrival_filter import ArrivalFilter, Deduplicator, RawIdentity, format_uri
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined, RawVersion
+from rapid.outside.arrival.raw_relation import RawRelation
 from rapid.stores.results.raw_contents import EnqueuedRaws
 
 RAW = RawIdentity("LSSTCam", 2026112000001, 94)
@@ -145,7 +146,7 @@ def test_an_object_and_its_compressed_copy_are_one_raw_also_for_a_later_head(mon
     arrival_filter = ArrivalFilter()
     assert len(arrival_filter.admit_all(header, first)) == 1
     assert arrival_filter.admit_all(header, second) == []
-    posted = EnqueuedRawsRecord(EnqueuedRaws())
-    posted.add(["quicklook"], {(94, False): first})
-    assert posted.compare((94, False), second) is not RawRelation.REPLACEMENT
-    assert posted.compare((94, False), RawVersion(first.uri, 99, "c" * 32)) is RawRelation.REPLACEMENT
+    posted = RawUpdate(EnqueuedRaws())
+    posted.add((94, False), first, None)
+    assert posted.add((94, False), second, None) is not RawRelation.REPLACEMENT
+    assert posted.add((94, False), RawVersion(second.uri, 99, "c" * 32), None) is RawRelation.REPLACEMENT

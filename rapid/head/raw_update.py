@@ -1,0 +1,79 @@
+"""Decide what the arriving raws of an exposure change in its record. This module has no I/O."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field, replace
+from datetime import datetime, timedelta
+
+from rapid.outside.arrival.fingerprint import hash_uri
+from rapid.outside.arrival.models import RawVersion
+from rapid.outside.arrival.raw_relation import RawRelation, compare_raws, restore_version
+from rapid.stores.results.raw_changes import format_raw_key
+from rapid.stores.results.raw_contents import EnqueuedRaws, StoredRawVersion
+
+RawKey = tuple[int, bool]
+"""Identifies a raw within its exposure: the detector, and whether the raw is a guider file."""
+
+MIN_RETAKE_INTERVAL = timedelta(seconds=1)
+"""Minimum time between the starts of two takes. Other pixels with the same start are those of a file that was mended."""
+
+
+@dataclass
+class RawUpdate:
+    """The record of an exposure's raws, and the changes that are not stored yet.
+
+    Attributes
+    ----------
+    relations
+        How each raw that has changed relates to its predecessor.
+    withdrawn_detectors
+        The detectors whose results belong to an earlier take.
+    """
+
+    record: EnqueuedRaws
+    relations: dict[RawKey, RawRelation] = field(default_factory=dict)
+    withdrawn_detectors: set[int] = field(default_factory=set)
+
+    def add(self, raw_key: RawKey, version: RawVersion, start: datetime | None) -> RawRelation:
+        """Add a raw that has arrived, and return its relation to the recorded one."""
+        key = format_raw_key(raw_key)
+        stored = self.record.contents.get(key)
+        relation = compare_raws(version, restore_version(stored, version.uri) if stored else None)
+        if relation in {RawRelation.PROCESSED_COPY, RawRelation.SUPERSEDED}:
+            return relation
+
+        if relation.outdates_results:
+            self.relations[raw_key] = relation
+        if relation.outdates_results and self.record.is_current(key):
+            self.revise([raw_key])
+            if relation is RawRelation.REPLACEMENT and stored:
+                self._begin_take_if_later(stored.start, start)
+
+        new = StoredRawVersion(
+            version.size_bytes, version.mtime_or_etag, version.fingerprint_text, hash_uri(version.uri), start
+        )
+        self.record = replace(self.record, contents=self.record.contents | {key: new})
+        return relation
+
+    def revise(self, raw_keys: Iterable[RawKey]) -> None:
+        """Record that the results of some raws must be made again."""
+        changes = self.record.changes
+        revised = dict.fromkeys(map(format_raw_key, raw_keys), changes.revision + 1)
+        self._change(revisions=changes.revisions | revised)
+
+    def choose_pipelines(self, planned: set[str], *, retired: set[str]) -> None:
+        """Record the pipelines that get jobs, and those that were chosen for a wrong image type."""
+        self.record = replace(self.record, pipelines=(self.record.pipelines | planned) - retired)
+        self._change(retired=(self.record.changes.retired | retired) - planned)
+
+    def _begin_take_if_later(self, old_start: datetime | None, new_start: datetime | None) -> None:
+        if old_start is None or new_start is None or abs(new_start - old_start) < MIN_RETAKE_INTERVAL:
+            return
+        current = [key for key in self.record.contents if self.record.is_current(key)]
+        self._change(take_starts=(*(self.record.changes.take_starts or [old_start]), new_start))
+
+        detectors = [int(key) for key in current if key.isdecimal() and not self.record.is_current(key)]
+        self.withdrawn_detectors.update(detectors)
+        self.revise((detector, False) for detector in detectors)
+
+    def _change(self, **fields: object) -> None:
+        self.record = replace(self.record, changes=self.record.changes.model_copy(update=fields))

@@ -1,0 +1,118 @@
+"""Say how two raws relate. The watchers, the head's record and the search for a job's raw all ask `compare_raws`."""
+
+from enum import StrEnum
+
+from rapid.definitions.exposure.detector_files import extract_file_name
+from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
+from rapid.outside.arrival.fingerprint import Fingerprint, hash_uri, is_same_content
+from rapid.outside.arrival.models import RawVersion
+from rapid.stores.results.raw_contents import StoredRawVersion
+
+
+class RawRelation(StrEnum):
+    """How a raw relates to an earlier one of the same exposure id and detector."""
+
+    NEW = "new"
+    DUPLICATE = "duplicate"
+    """The same image, which may have been copied, moved or compressed."""
+    TOUCHED = "touched"
+    """The same image in the same file, which was written again, for example with an astrometric solution."""
+    HEADER_UPDATE = "header_update"
+    """The same file and pixels, with other header values on which the results depend."""
+    PROCESSED_COPY = "processed_copy"
+    """The earlier raw after another program has calibrated, binned or cropped it, in its place or in another file."""
+    ORIGINAL = "original"
+    """The original raw, which arrived after a processed copy of it."""
+    REPLACEMENT = "replacement"
+    """Other pixels, which were written later: a retake, or another exposure if the id was only guessed."""
+    SUPERSEDED = "superseded"
+    """Other pixels in an older file, as an archive keeps them."""
+
+    @property
+    def has_same_pixels(self) -> bool:
+        """Whether both have the same image."""
+        return self in {RawRelation.DUPLICATE, RawRelation.TOUCHED, RawRelation.HEADER_UPDATE}
+
+    @property
+    def outdates_results(self) -> bool:
+        """Whether the results of the earlier raw must be made again."""
+        return self in {RawRelation.HEADER_UPDATE, RawRelation.ORIGINAL, RawRelation.REPLACEMENT}
+
+
+def compare_raws(current: RawVersion, previous: RawVersion | None) -> RawRelation:
+    """Return the relation of a raw to an earlier one. Without fingerprints, the sizes and times of the files decide."""
+    if previous is None:
+        return RawRelation.NEW
+    if is_compressed_copy(current, previous) or is_compressed_copy(previous, current):
+        return RawRelation.DUPLICATE
+    if relation := _compare_fingerprints(current, previous):
+        return relation
+
+    is_same_uri = current.uri == previous.uri
+    has_same_size = current.size_bytes == previous.size_bytes
+    is_unchanged = has_same_size and current.mtime_or_etag == previous.mtime_or_etag
+    if is_unchanged and not _are_known(current, previous):
+        return RawRelation.DUPLICATE
+    if is_same_content(current.fingerprint_text, previous.fingerprint_text):
+        return RawRelation.TOUCHED if is_same_uri and not is_unchanged else RawRelation.DUPLICATE
+    if is_same_uri:
+        return RawRelation.REPLACEMENT
+    if has_same_size and not (current.fingerprint_text and previous.fingerprint_text):
+        return RawRelation.DUPLICATE  # Another upload of the same content has another ETag.
+    is_older = _is_older(current.mtime_or_etag, previous.mtime_or_etag)
+    return RawRelation.SUPERSEDED if is_older else RawRelation.REPLACEMENT
+
+
+def restore_version(stored: StoredRawVersion, similar_uri: str, *, default_uri: str = "") -> RawVersion:
+    """Return a recorded raw. Only a digest of its URI is stored, which is compared with the forms of a similar one."""
+    plain = uncompressed_uri(similar_uri)
+    candidates = (similar_uri, plain, *compressed_uris(plain))
+    uri = next((candidate for candidate in candidates if hash_uri(candidate) == stored.uri_digest), default_uri)
+    return RawVersion(uri, stored.size_bytes, stored.version_tag, stored.fingerprint)
+
+
+def _are_known(*versions: RawVersion) -> bool:
+    """Return whether fingerprints describe the pixels of some raws."""
+    return all(Fingerprint.from_text(version.fingerprint_text) for version in versions)
+
+
+def _compare_fingerprints(current: RawVersion, previous: RawVersion) -> RawRelation | None:
+    """Classify a raw as a copy or a header update. Return None if the fingerprints do not decide it."""
+    new, old = Fingerprint.from_text(current.fingerprint_text), Fingerprint.from_text(previous.fingerprint_text)
+    if new is None or old is None or new == old:
+        return None
+    is_same_uri = current.uri == previous.uri
+    if new.pixel_digest == old.pixel_digest:
+        is_header_update = is_same_uri and new.header_digest != old.header_digest
+        return RawRelation.HEADER_UPDATE if is_header_update else RawRelation.DUPLICATE
+    if is_same_uri and new.start_second != old.start_second:
+        return None
+
+    if new.is_smaller_copy_of(old) or new.n_processing_indications > old.n_processing_indications:
+        return RawRelation.PROCESSED_COPY
+    if old.is_smaller_copy_of(new) or new.n_processing_indications < old.n_processing_indications:
+        return RawRelation.ORIGINAL
+    return None
+
+
+def is_compressed_copy(compressed: RawVersion, plain: RawVersion) -> bool:
+    """Return whether a file is a compressed copy of another. ``fpack`` changes all bytes, but not the name or the start."""
+    name, plain_name = extract_file_name(compressed.uri), extract_file_name(plain.uri)
+    if name == plain_name or uncompressed_uri(name) != plain_name:
+        return False
+
+    copy, original = Fingerprint.from_text(compressed.fingerprint_text), Fingerprint.from_text(plain.fingerprint_text)
+    if copy and original and original.begin:
+        return copy.begin == original.begin and copy.n_processing_indications <= original.n_processing_indications
+    is_beside = uncompressed_uri(compressed.uri) == plain.uri
+    return is_beside and not _is_older(compressed.mtime_or_etag, plain.mtime_or_etag)
+
+
+def _is_older(mtime_or_etag: str, other_mtime_or_etag: str) -> bool:
+    # Each is a modification time in nanoseconds (19 digits) or an ETag (32 characters or more). ETags have no order.
+    return (
+        max(len(mtime_or_etag), len(other_mtime_or_etag)) < 30
+        and mtime_or_etag.isdecimal()
+        and other_mtime_or_etag.isdecimal()
+        and int(mtime_or_etag) < int(other_mtime_or_etag)
+    )

@@ -1,0 +1,56 @@
+"""Delete what was made from an earlier take of an exposure, or for a wrong image type, so that no reader can count it."""
+
+from collections.abc import Collection
+
+import sqlalchemy as sa
+
+from rapid.definitions.pipeline.store import reads_guider_files
+from rapid.stores.results import schema
+from rapid.stores.results.changes_schema import count_change
+from rapid.stores.results.damaged_rows import IDENTITY_COLUMNS, read_summary
+from rapid.stores.results.due_batches import due_summary, missed_job
+from rapid.stores.results.due_schema import DueWork, mark_summary
+from rapid.stores.results.feature_schema import exposure_features
+from rapid.stores.results.sql import cast_to_text
+from rapid.stores.results.trend_schema import trend_series, trend_values
+
+
+class Withdrawal:
+    """Deletes parts of the prompt results of one exposure, in the transaction that records the reason."""
+
+    def __init__(self, connection: sa.Connection, camera: str, exposure: int) -> None:
+        self._connection = connection
+        self._camera, self._exposure = camera, exposure
+
+    def delete_detectors(self, pipelines: Collection[str], detectors: Collection[int]) -> None:
+        """Delete the results of some detectors' images."""
+        columns = schema.detector_result.c
+        image_pipelines = [name for name in pipelines if not reads_guider_files(name)]
+        self._delete_results(columns.pipeline.in_(image_pipelines), columns.detector.in_(detectors))
+
+    def delete_pipeline(self, pipeline: str) -> None:
+        """Delete all that a pipeline has made, and have the night's verdicts renewed without it."""
+        columns = schema.exposure_summary.c
+        newest = sa.select(cast_to_text(columns.document), *(columns[name] for name in IDENTITY_COLUMNS))
+        newest = newest.where(self._match(schema.exposure_summary), columns.pipeline == pipeline, columns.newest)
+        for summary in map(read_summary, self._connection.execute(newest).all()):
+            count_change(self._connection, summary)
+            mark_summary(self._connection, summary, DueWork.VERDICTS)
+
+        self._delete_results(schema.detector_result.c.pipeline == pipeline)
+        for table in (schema.exposure_summary, schema.failure, exposure_features, due_summary, missed_job):
+            self._connection.execute(table.delete().where(self._match(table), table.c.pipeline == pipeline))
+        series = sa.select(trend_series.c.id).filter_by(camera=self._camera, run="prompt", pipeline=pipeline)
+        self._connection.execute(
+            trend_values.delete().where(trend_values.c.exposure == self._exposure, trend_values.c.series.in_(series))
+        )
+
+    def _delete_results(self, *conditions: sa.ColumnElement[bool]) -> None:
+        table, uses = schema.detector_result, schema.result_calib
+        ids = sa.select(table.c.id).where(self._match(table), *conditions)
+        self._connection.execute(uses.delete().where(uses.c.result.in_(ids)))
+        self._connection.execute(table.delete().where(self._match(table), *conditions))
+
+    def _match(self, table: sa.Table) -> sa.ColumnElement[bool]:
+        is_prompt = table.c.run == "prompt" if "run" in table.c else table.c.job_id.startswith("prompt.")
+        return sa.and_(table.c.camera == self._camera, table.c.exposure == self._exposure, is_prompt)
