@@ -234,9 +234,7 @@ class FanOut:
             await self._job_queue.execute(remove_outdated_batch, key)
             exposure.expected_by_pipeline.pop(key.pipeline, None)
         await self._enqueued_raws.write(exposure, update)
-
-        for pipeline in [key.pipeline for key in retired] + [*planned] * bool(update.withdrawn_detectors):
-            key = BatchKey(exposure_id=exposure.exposure_id, pipeline=pipeline)
+        for key in retired:
             await self._job_queue.publish(EventKind.PRODUCTS_ADDED, batch=key, data={WITHDRAWN_KEY: True})
 
     async def _is_of_wrong_type(self, key: BatchKey, exposure: ArrivingExposure, info: ExposureInfo) -> bool:

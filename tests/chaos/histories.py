@@ -96,9 +96,13 @@ class HistoryNight:
 
     def _define_camera(self) -> None:
         path = self._folder / f"cameras/{CAMERA}.yaml"
-        infer_camera(sorted(self._raws.iterdir()), path.parent)
+        infer_camera(sorted(self._raws.glob("*_0.fits")), path.parent)
+        text = path.read_text()
         if "named" in self._numbering or self.system.source:  # Earlier releases do not know the other value.
-            path.write_text(path.read_text().replace("number_by: counter", "number_by: header"))
+            text = text.replace("number_by: counter", "number_by: header")
+        for number in self._detectors[1:]:
+            text += f"  - {{id: {number}, name: R00_S0{number}, physical_type: CCD, x_mm: {2 * number}, y_mm: 0}}\n"
+        path.write_text(text)
 
     # Taking exposures
 
@@ -116,7 +120,7 @@ class HistoryNight:
         for detector in self._detectors:
             path = self._find_original(exposure, detector)
             path.parent.mkdir(parents=True, exist_ok=True)
-            cards = header | ({"CCDNUM": detector + 1} if len(self._detectors) > 1 else {})
+            cards = header | ({"CCDNUM": detector} if len(self._detectors) > 1 else {})
             fits.writeto(path, make_pixels(scene, self._rng.getrandbits(32)), fits.Header(cards))
         self._exposures.append(exposure)
         return exposure

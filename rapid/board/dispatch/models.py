@@ -24,7 +24,7 @@ PROMPT = "prompt"
 
 
 WITHDRAWN_KEY = "is_withdrawn"
-"""Marks the event ``products_added`` of a batch whose stored results were deleted, wholly or in part."""
+"""Marks the event ``products_added`` of a batch that was for a wrong image type, and whose results are deleted."""
 
 
 class BatchKey(JobKindMixin, FrozenModel):

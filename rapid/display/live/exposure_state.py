@@ -10,6 +10,7 @@ from rapid.definitions.exposure.models import is_on_sky
 from rapid.definitions.pipeline.store import is_calib_build_pipeline, main_pipeline
 from rapid.display.models import LiveDetectorStatus
 from rapid.stores.results.models import SETTLED, ExposureSummary
+from rapid.stores.results.raw_changes import REVISION_KEY
 
 NO_PIPELINE = ""
 """Placeholder for the pipeline name of an exposure that has no readable file, and therefore no pipeline."""
@@ -33,6 +34,12 @@ class LiveBatch:
     """Number of CCDs that the provisional verdict is based on."""
     judged_at: datetime | None = None
     """When it first had a final verdict, UTC. A late CCD can make a later one provisional again."""
+
+    def set_control(self, control: Mapping[str, Any]) -> None:
+        """Record the settings of the batch. If it has begun again for changed raws, no detector stays finished."""
+        if control.get(REVISION_KEY, 0) > self.control.get(REVISION_KEY, 0):
+            self.detector_statuses.clear()
+        self.control = control or self.control
 
     @property
     def is_settled(self) -> bool:

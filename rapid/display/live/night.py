@@ -135,7 +135,7 @@ class LiveNight:
         batch = live_exposure.batch(pipeline)
         batch.image_type = image_type
         batch.info.update(info)
-        batch.control = control or batch.control
+        batch.set_control(control or {})
         for unexpected_detector in [
             detector_id
             for detector_id, detector_status in batch.detector_statuses.items()
@@ -264,7 +264,7 @@ class LiveNight:
         batch.summary = compact_summary(summary)
         batch.image_type = summary.image_type
         batch.info.update(summary.info)
-        batch.control = summary.control or batch.control
+        batch.set_control(summary.control)
         changed_statuses = []
         if self._keeps_detector_data(summary.exposure):
             for detector, status in summary.detectors.items():

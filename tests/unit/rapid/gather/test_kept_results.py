@@ -5,11 +5,14 @@ from datetime import datetime
 
 import pytest
 
+from rapid.base.runtime.progress import list_reports
 from rapid.board.dispatch.models import BatchKey
+from rapid.board.health.findings import list_findings
 from rapid.gather.decide import summarise
 from rapid.gather.settling.repair import repair_summary
 from rapid.gather.summary_maker import SummaryMaker
 from rapid.stores.products.store import open_products
+from rapid.stores.results.due_batches import DueBatchStore
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
 from rapid.stores.results.store import open_results
 from tests.support.records import make_result
@@ -97,3 +100,30 @@ def test_a_summary_that_has_lost_some_of_its_ccds_is_repaired_in_place(exposure)
         1,
         2,
     )
+
+
+def test_a_kept_result_has_a_note(exposure):
+    second = exposure.maker.make_summary(exposure.make_job(2, DetectorState.FAILED))
+    assert second.kept_note == "1 of 2 CCDs could not be processed again: why. The earlier result is kept."
+    assert exposure.first.kept_note == ""
+
+
+def test_a_summary_is_due_until_it_has_the_stored_results_whatever_the_job_queue_knows(exposure):
+    due, job = DueBatchStore(exposure.results.engine), exposure.make_job(2, DetectorState.FINISHED)
+    assert not due.list_summaries("LSSTCam")
+
+    exposure.store(93, 120.0, bias="new")
+    assert [mark.exposure for mark in due.list_summaries("LSSTCam")] == [exposure.result.exposure]
+
+    assert exposure.maker.make_summary(job).metrics["sky_level_e_median"] == 160.0
+    assert not due.list_summaries("LSSTCam")
+
+
+def test_a_damaged_row_is_a_lasting_finding(exposure):
+    with exposure.results.engine.begin() as connection:
+        connection.exec_driver_sql("UPDATE detector_result SET document = '{}' WHERE detector = 94")
+    assert len(exposure.results.results(exposure.result.exposure)) == 1
+
+    (finding,) = list_findings(None, list_reports())
+    assert finding.is_lasting
+    assert "damaged (detector 94 of exposure 2026112000001 cannot be read)" in finding.text

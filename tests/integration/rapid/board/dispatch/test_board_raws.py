@@ -2,10 +2,12 @@
 
 import asyncio
 from collections import Counter
+from contextlib import closing
 
 import pytest
 from typer.testing import CliRunner
 
+from rapid.base.runtime.tasks import background_tasks
 from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
 from rapid.board.dispatch.redo import list_delayed_jobs, remove_outdated_batch
 from rapid.cli import app
@@ -13,11 +15,12 @@ from rapid.definitions.camera.store import load_camera
 from rapid.errors import LeaseLostError
 from rapid.head.services.lost_results import LostResultRestorer
 from rapid.head.services.protocol import LeaderContext
-from rapid.stores.results.models import DetectorState
+from rapid.stores.results.models import DetectorState, DetectorStatus
 from rapid.stores.results.raw_changes import REVISION_KEY
 from rapid.stores.results.store import open_results
 from tests.integration.rapid.board.dispatch.conftest import make_key, make_spec, worker
 from tests.support.records import make_result, make_summary
+from tests.support.waiting import wait_until
 
 RAW_MISSING_ERROR = {"code": "not_found", "message": "no raw", "retry": "wait"}
 
@@ -116,3 +119,21 @@ async def test_a_result_that_redis_lost_in_a_power_cut_is_restored(board: JobQue
         board.complete_gather(gather, {})
     await head.close()
     results.close()
+
+
+async def test_a_summary_that_is_older_than_a_result_is_made_again_after_a_loss_of_redis(
+    board: JobQueue, valkey, tmp_path, monkeypatch
+) -> None:
+    monkeypatch.setattr("rapid.head.services.lost_results.DUE_INTERVAL_S", 0.01)
+    statuses = {0: DetectorStatus(state=DetectorState.FINISHED), 1: DetectorStatus(state=DetectorState.WAITING)}
+    head = AsyncJobQueue(valkey.url, board.instrument)
+    with closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+        results.put_summary(make_summary(exposure=make_key(1).exposure_id, detectors=statuses, is_complete=False))
+        results.put_result(make_result(exposure=make_key(1).exposure_id, detector=0))
+        async with background_tasks(LostResultRestorer(LeaderContext(load_camera("LSSTCam"), head, results)).run()):
+            await asyncio.to_thread(wait_until, lambda: board.state(make_key(1)))
+    await head.close()
+
+    board.advance_clock(120_000)
+    gather = board.next_gather("g0", timeout_s=0)
+    assert (gather.version, gather.finished, gather.expected) == (2, {0}, {0, 1})
