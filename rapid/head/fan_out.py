@@ -327,11 +327,8 @@ class FanOut:
     async def _get_choice(self, exposure: ArrivingExposure, info: ExposureInfo) -> ProcessingChoice:
         """Return the detectors and pipelines for an exposure. They are chosen once for each image type that it has."""
         had_only_guiders = exposure.enqueued_info is not None and exposure.enqueued_info.is_anonymous_guider
-        if (
-            exposure.choice is None
-            or (had_only_guiders and not info.is_anonymous_guider)
-            or exposure.has_other_type(info)
-        ):
+        has_new_type = (had_only_guiders and not info.is_anonymous_guider) or exposure.has_other_type(info)
+        if exposure.choice is None or has_new_type:
             header = exposure.main_raw.header if exposure.main_raw else {}
             exclusions = exposure.exclusions = await self._batches.excluded_at(info.begin)
             exposure.choice = await self._chooser.choose(

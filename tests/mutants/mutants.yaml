@@ -161,8 +161,8 @@
   nights: [ocs_session]
 - name: the publisher wakes no destination
   file: rapid/publish/role.py
-  find: "leader_tasks.append(self._wake_sinks())"
-  replace: pass
+  find: "[self._wake_sinks(), "
+  replace: "["
   why: The active optics and the pointing script wait for the next periodic search.
   nights: [ocs_session]
 - name: the publisher has no ConsDB

@@ -21,6 +21,7 @@ from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, parse_raw_name
 from rapid.definitions.exposure.reader import read_info, read_parts
 from rapid.definitions.exposure.translate import merge_headers
+from rapid.errors import ConfigurationError as ConfigurationError
 from rapid.errors import RapidError
 
 __all__ = ["FitsFormat", "RawFormat", "RawMetadata", "format_names", "load_format"]

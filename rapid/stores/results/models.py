@@ -147,14 +147,14 @@ class DetectorResult(JobKindMixin, NoExtraFieldsModel):
     )
     """Stored in a separate column too."""
 
-    has_expired_details: bool = Field(
+    has_expired_details: SkipJsonSchema[bool] = Field(
         default=False,
         exclude_if=lambda has_expired: not has_expired,
         description="Whether the cleanup has removed the values of the amplifiers and the areas. Absent if false.",
     )
     """Stored in a separate column too."""
 
-    raw_revision: int = Field(
+    raw_revision: SkipJsonSchema[int] = Field(
         default=0,
         exclude_if=lambda revision: not revision,
         description="Grows whenever its raw is retaken or its header corrected. Absent if that has not happened.",

@@ -29,8 +29,8 @@ DAY = 2026112000000
 )
 def test_the_moment_of_an_imported_calib_is_found(finished_s, last_before, overtaken):
     calib = CalibRecord(
-        calib_id="bias-v1", camera="LSSTCam", detector=94, kind="bias", valid_from=WHEN, version=1, path="bias.fits",
-        sha256="0" * 64, created_at=WHEN,
+        calib_id="bias-v1", camera="LSSTCam", detector=94, kind="bias", valid_from=WHEN.replace(tzinfo=None), version=1,
+        path="bias.fits", sha256="0" * 64, created_at=WHEN,
     )  # fmt: skip
     with closing(open_results("sqlite://")) as results:
         register_calib(results, calib)
