@@ -5,7 +5,7 @@ import tempfile
 from contextlib import ExitStack, closing
 from functools import cache
 from pathlib import Path
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Any, TextIO
 
 import typer
 
@@ -15,10 +15,14 @@ from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json, print_note
 from rapid.cli.stores import Stores
 from rapid.errors import ConfigurationError, NotFoundError
-from rapid.system.running_system import find_requirements
+from rapid.system.running_system import IMPORTED_DEFINITIONS, find_requirements, remember_imported_cameras
 
 if TYPE_CHECKING:
-    from rapid.stores.results.store import ResultsStore
+    from rapid.definitions.camera.models import Camera
+    from rapid.system.importing.account import RowAccount
+    from rapid.system.importing.cameras import CameraChooser
+    from rapid.system.importing.report import ImportReport
+    from rapid.system.importing.run import ImportPlan
     from rapid.system.importing.service import ConsDBTables
 
 LEARNING_PIPELINE = "quicklook"
@@ -58,77 +62,105 @@ def import_tables(
     Example: rapid import visit1.csv visit1_quicklook.csv --camera LSSTCam --rejected bad.ecsv
     """
     from payloads.verdict.requirements import load_requirements
-    from rapid.stores.results.location import is_missing_database
-    from rapid.stores.results.store import open_results
     from rapid.system.alerts import read_alerts
     from rapid.system.importing.account import RowAccount
-    from rapid.system.importing.cameras import CameraChooser, is_new_camera_name
-    from rapid.system.importing.files import list_table_files
-    from rapid.system.importing.rejected import read_rejected
-    from rapid.system.importing.run import ALL_NIGHTS, ImportPlan, import_visits
-    from rapid.system.running_system import IMPORTED_DEFINITIONS, remember_imported_cameras
-    from rapid.system.settings import make_settings
+    from rapid.system.importing.run import ALL_NIGHTS, ImportPlan
 
     night_range = None if nights is None else _read_nights(nights)
-    if remove and (night_range is None or tables or consdb or learn):
-        raise typer.BadParameter("--remove needs --nights, and takes no tables")
-    if not (remove or tables or (consdb and night_range)) or (consdb and not night_range):
-        raise typer.BadParameter("name some tables, or give --consdb and --nights")
-    new_camera = None
-    try:
-        stores = Stores(camera, data=data, alerts=rules, uses_camera=remove or bool(consdb))
-    except NotFoundError:
-        if not (camera and is_new_camera_name(camera)) or remove or consdb:
-            raise
-        stores, new_camera = Stores(None, data=data, alerts=rules, uses_camera=False), camera
-    with stores, ExitStack() as stack:
-        if remove and night_range:
+    if remove:
+        if night_range is None or tables or consdb or learn:
+            raise typer.BadParameter("--remove needs --nights, and takes no tables")
+        with Stores(camera, data=data, alerts=rules) as stores:
             _remove(stores, night_range, dry_run=dry_run, as_json=as_json)
-            return
+        return
+    if not (night_range if consdb else tables):
+        raise typer.BadParameter("name some tables, or give --consdb and --nights")
 
-        scratch = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="rapid-import-")))
-
-        @cache
-        def open_store() -> "ResultsStore":
-            url = str(scratch / "results.sqlite") if dry_run else stores.settings.results
-            return stack.enter_context(closing(open_results(url, with_imported=True)))
-
-        lists, account = {path.resolve() for path in rejected or ()}, RowAccount()
-        own_settings = make_settings(inherit_from_running_system=False, data=data)
-        is_named = bool(camera or consdb) or "camera" in own_settings.model_fields_set
-        definitions = (scratch if dry_run else stores.settings.data) / IMPORTED_DEFINITIONS
+    stores, new_camera = _open_stores(camera, data, rules, has_service=bool(consdb))
+    with stores, tempfile.TemporaryDirectory(prefix="rapid-import-") as scratch:
+        account, folder = RowAccount(), Path(scratch) if dry_run else stores.settings.data
         plan = ImportPlan(
-            cameras=CameraChooser(new_camera or stores.camera, is_named=is_named, folder=definitions),
+            cameras=_make_chooser(new_camera or stores.camera, folder, data, is_named=bool(camera or consdb)),
             account=account,
             requirements=load_requirements(requirements or find_requirements(stores.settings)),
-            files=[
-                path for path in list_table_files(tables or (), account.warnings.append) if path.resolve() not in lists
-            ],
+            files=_list_tables(tables or [], rejected or [], account),
             only_camera=camera is not None,
             nights=night_range or ALL_NIGHTS,
             columns=columns or (),
             rules=read_alerts(stores.settings).alerts,
-            rejected={
-                key: text for path in rejected for key, text in read_rejected(path, account.warnings.append).items()
-            }
-            if rejected
-            else None,
+            rejected=_read_rejected(rejected, account) if rejected else None,
             with_ccds=ccds,
             teaches=LEARNING_PIPELINE if learn else None,
             is_stored=not dry_run,
             service=_open_service(consdb, stores, with_ccds=ccds) if consdb else None,
         )
-        output = sys.stderr if as_json else sys.stdout
-        for entry in plan.requirements.requirements:
-            if entry.is_declared and entry.limit is not None:
-                print(describe_limit(entry, entry.limit), file=output)
-        is_new_store = is_missing_database(stores.settings.results)
+        report = _run_plan(plan, stores, Path(scratch), output=sys.stderr if as_json else sys.stdout)
+
+    _print_outcome(report, as_json=as_json)
+    if report.problems or not report.nights:
+        raise typer.Exit(1)
+
+
+def _open_stores(
+    camera: str | None, data: Path | None, rules: Path | None, *, has_service: bool
+) -> tuple[Stores, str | None]:
+    """Return the stores, and the camera's name if it has no definition yet."""
+    from rapid.system.importing.cameras import is_new_camera_name
+
+    try:
+        return Stores(camera, data=data, alerts=rules, uses_camera=has_service), None
+    except NotFoundError:
+        if has_service or not (camera and is_new_camera_name(camera)):
+            raise
+        return Stores(None, data=data, alerts=rules, uses_camera=False), camera
+
+
+def _make_chooser(camera: "Camera | str", folder: Path, data: Path | None, *, is_named: bool) -> "CameraChooser":
+    from rapid.system.importing.cameras import CameraChooser
+    from rapid.system.settings import make_settings
+
+    is_set = "camera" in make_settings(inherit_from_running_system=False, data=data).model_fields_set
+    return CameraChooser(camera, is_named=is_named or is_set, folder=folder / IMPORTED_DEFINITIONS)
+
+
+def _list_tables(tables: list[Path], rejected: list[Path], account: "RowAccount") -> list[Path]:
+    from rapid.system.importing.files import list_table_files
+
+    lists = {path.resolve() for path in rejected}
+    return [path for path in list_table_files(tables, account.warnings.append) if path.resolve() not in lists]
+
+
+def _read_rejected(paths: list[Path], account: "RowAccount") -> dict[Any, str]:
+    from rapid.system.importing.rejected import read_rejected
+
+    return {key: text for path in paths for key, text in read_rejected(path, account.warnings.append).items()}
+
+
+def _run_plan(plan: "ImportPlan", stores: Stores, scratch: Path, *, output: TextIO) -> "ImportReport":
+    """Import the visits, and print the declared limits and a line for each night."""
+    from rapid.stores.results.location import is_missing_database
+    from rapid.stores.results.store import open_results
+    from rapid.system.importing.run import import_visits
+
+    for entry in plan.requirements.requirements:
+        if entry.is_declared and entry.limit is not None:
+            print(describe_limit(entry, entry.limit), file=output)
+
+    is_new_store = is_missing_database(stores.settings.results)
+    url = stores.settings.results if plan.is_stored else str(scratch / "results.sqlite")
+    with ExitStack() as stack:
+        open_store = cache(lambda: stack.enter_context(closing(open_results(url, with_imported=True))))
         report = import_visits(
             plan, open_store, on_night=lambda night: print(describe_night(night), file=output, flush=True)
         )
-        if report.nights and not dry_run:
-            cameras = {night.camera for night in report.nights}
-            remember_imported_cameras(stores.settings.data, cameras, is_new_store=is_new_store)
+
+    if report.nights and plan.is_stored:
+        cameras = {night.camera for night in report.nights}
+        remember_imported_cameras(stores.settings.data, cameras, is_new_store=is_new_store)
+    return report
+
+
+def _print_outcome(report: "ImportReport", *, as_json: bool) -> None:
     if as_json:
         print_json(report)
     else:
@@ -136,6 +168,7 @@ def import_tables(
             print_rows(report.rows, report.unused_columns)
         if report.nights:
             print_report(report)
+
     for kind, texts in (("warning", report.warnings), ("problem", report.problems)):
         for text in texts[:MAX_PROBLEMS_SHOWN]:
             print_note(f"{'warning: ' * (kind == 'warning')}{text}")
@@ -143,8 +176,6 @@ def import_tables(
             print_note(f"{pluralize(n_more, f'further {kind}')}; --json lists all")
     if not report.nights:
         print_note("nothing was imported" + "; no visit is of that camera and those nights" * (not report.problems))
-    if report.problems or not report.nights:
-        raise typer.Exit(1)
 
 
 def _read_nights(text: str) -> tuple[int, int]:

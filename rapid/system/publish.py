@@ -29,6 +29,7 @@ from rapid.publish.rubintv.bucket_copy import BucketCopy
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.publisher import BucketDestination, RubinTVPublisher
 from rapid.stores.alerts.silences import SilenceStore
+from rapid.stores.products.s3 import client_for, is_s3_uri, parse_store_url
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
@@ -140,6 +141,11 @@ def _make_bucket_copies(settings: RoleSettings, first_outbox: Outbox | None, **o
     if first_outbox is None or not settings.publish_rubintv_copy:
         return []
     first, second = open_products(settings.publish_rubintv), open_products(settings.publish_rubintv_copy)
+    if is_s3_uri(settings.publish_rubintv_copy):
+        try:
+            client_for(parse_store_url(settings.publish_rubintv_copy))
+        except ConfigurationError as error:
+            raise ConfigurationError("publish_rubintv_copy", error.reason) from error
     return [BucketCopy(first_outbox, first, second, max_age_s=settings.publish_max_age_s, **outbox)]
 
 

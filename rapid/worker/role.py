@@ -74,6 +74,11 @@ class _Outcome:
     is_preempted: bool = False
     is_drain_timed_out: bool = False
 
+    @property
+    def result(self) -> DetectorResult | None:
+        """The result, if the job has one and still holds its lease."""
+        return self.reply.result if self.reply and not self.is_lease_lost else None
+
 
 class Worker:
     """A worker, which runs one job at a time.
@@ -180,28 +185,9 @@ class Worker:
         Several jobs are claimed only if they are short. If one turns out to be long, the others are returned for other
         workers.
         """
-        waiting, done = deque(jobs), list[tuple[Job, DetectorResult]]()
         self._mode = jobs[0].mode
-        begin = self._lease_renewed_s = time.monotonic()
         try:
-            while waiting:
-                job = waiting.popleft()
-                with structlog.contextvars.bound_contextvars(
-                    job_id=job.job_id, exposure_id=job.batch.exposure_id, detector=job.detector
-                ):
-                    other_jobs = (*waiting, *(finished for finished, _ in done))
-                    outcome = await self._run_and_store(job, other_jobs, stop)
-                    result = outcome.reply.result if outcome.reply else None
-                    if result is None or outcome.is_lease_lost:
-                        await self._release_jobs(waiting, "an earlier job of its worker failed")
-                        await self._complete_and_claim(done, limit=0)
-                        next_job = await self._report_unfinished(job, outcome)
-                        return () if next_job is None else (next_job,)
-                    done.append((job, result))
-                    self._claim_sizer.observe(time.monotonic() - begin, len(done))
-                    if waiting and (self._must_stop(stop) or time.monotonic() - begin > CLAIM_WINDOW_S):
-                        await self._release_jobs(waiting, "its worker was slower than expected")
-            return await self._complete_and_claim(done, limit=0 if self._must_stop(stop) else self._claim_sizer.limit)
+            return await self._run_in_turn(deque(jobs), stop)
         except LeaseLostError:
             self._metrics.leases_lost.inc()
             log.warning("lease lost, result dropped")
@@ -211,6 +197,29 @@ class Worker:
             # Not earlier: starting a spare would take CPU time from the current job.
             self._set_mode(self._mode)
         return ()
+
+    async def _run_in_turn(self, waiting: deque[Job], stop: asyncio.Event) -> tuple[Job, ...]:
+        done: list[tuple[Job, DetectorResult]] = []
+        begin_s = self._lease_renewed_s = time.monotonic()
+        while waiting:
+            job = waiting.popleft()
+            with structlog.contextvars.bound_contextvars(
+                job_id=job.job_id, exposure_id=job.batch.exposure_id, detector=job.detector
+            ):
+                outcome = await self._run_and_store(job, (*waiting, *(finished for finished, _ in done)), stop)
+                if outcome.result is None:
+                    await self._release_jobs(waiting, "an earlier job of its worker failed")
+                    await self._complete_and_claim(done, limit=0)
+                    next_job = await self._report_unfinished(job, outcome)
+                    return () if next_job is None else (next_job,)
+
+                done.append((job, outcome.result))
+                elapsed_s = time.monotonic() - begin_s
+                self._claim_sizer.observe(elapsed_s, len(done))
+                if self._must_stop(stop) or elapsed_s > CLAIM_WINDOW_S:
+                    await self._release_jobs(waiting, "its worker was slower than expected")
+
+        return await self._complete_and_claim(done, limit=0 if self._must_stop(stop) else self._claim_sizer.limit)
 
     async def _run_and_store(self, job: Job, other_jobs: tuple[Job, ...], stop: asyncio.Event) -> _Outcome:
         """Run a job and store its result. Only a wait is reported from here, because the head follows the failures."""

@@ -10,6 +10,7 @@ import hashlib
 import socket
 import time
 from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from functools import cached_property
@@ -77,6 +78,8 @@ class PreparedRun:
     payloads: list[Payload]
     start: ResourceUsage
     read_header_s: float
+    checksum: Future[str]
+    """The checksum of the raw, which another thread computes while the payloads run."""
 
 
 @dataclass
@@ -254,14 +257,18 @@ class PipelineRunner:
         accepts_strips = all(getattr(payload, "accepts_strips", False) for payload in payloads)
         frame.needs_all_rows = self.needs_all_rows or not accepts_strips
         frame.sky_search = self.sky_search
-        return PreparedRun(raw, frame, info, pipeline, payloads, start, read_header_s)
+
+        thread = ThreadPoolExecutor(1, "checksum")
+        checksum = thread.submit(self.compute_checksum, raw)
+        thread.shutdown(wait=False)
+        return PreparedRun(raw, frame, info, pipeline, payloads, start, read_header_s, checksum)
 
     def describe(self, prepared: PreparedRun, payload_timings: Mapping[str, float], *, run_label: str) -> PipelineRun:
         """Return the result of a run whose payloads have ended."""
         frame, info, start = prepared.frame, prepared.info, prepared.start
 
         checksum_start_s = time.perf_counter()
-        checksum = self.compute_checksum(prepared.raw)
+        checksum = prepared.checksum.result()
         end = ResourceUsage.now()
         timings = {
             "read_header_s": prepared.read_header_s,

@@ -5,6 +5,7 @@ It must end with the grades that `rapid judge` gives for the images that were ta
 
 import contextlib
 import csv
+import json
 import random
 import shutil
 from dataclasses import dataclass, field
@@ -13,6 +14,7 @@ from pathlib import Path
 
 import httpx
 import numpy as np
+import psutil
 import redis
 from astropy.io import fits
 
@@ -76,7 +78,7 @@ class HistoryNight:
         events += [self._correct_type_to_light, self._correct_type_to_bias, self._expose_cloud]
         events += [self._restart_counter] * ("count" in self._numbering)
         events += [self._send_stale_type_first] * ("mosaic" in self._numbering)
-        events += [self._retake_partly, self._retake_slowly] * ("named" in self._numbering)
+        events += [self._retake_partly, self._retake_slowly, self._retake_and_move] * ("named" in self._numbering)
         self._rng.shuffle(events)
 
         for _ in range(6):
@@ -91,6 +93,7 @@ class HistoryNight:
                 event()
                 self._wait(self._list_wrong_rows)
             self._wait(self._list_without_dark)
+            self._request_gone_raw()
             true_grades = self._judge()
             self._wait(lambda: sorted(true_grades.items() - self._read_grades().items()))
 
@@ -220,6 +223,25 @@ class HistoryNight:
         self._wait_for_results(exposure, 1)
         self._deliver(exposure, [0, 2])
 
+    def _retake_and_move(self) -> None:
+        """Move a new raw away before any worker can read it."""
+        workers = [role for role in psutil.Process().children(recursive=True) if self._is_own_worker(role)]
+        assert workers
+        for worker in workers:
+            worker.suspend()
+        exposure = self._deliver(self._retake("cloud"))
+        wait_until(lambda: exposure.begin.isoformat()[:19] in self._read_rows())
+
+        path = self._find_raw(exposure, 0)
+        path.rename(path.with_name(f"moved_{path.name}"))
+        for worker in workers:
+            worker.resume()
+
+    def _is_own_worker(self, process: psutil.Process) -> bool:
+        with contextlib.suppress(psutil.Error):
+            return any(Path(file.path).match(f"{self._folder}/data/logs/worker*") for file in process.open_files())
+        return False
+
     def _empty_redis(self) -> None:
         with redis.Redis.from_url(self.system.environment["RAPID_REDIS_URL"], socket_timeout=10) as client:
             client.flushall()
@@ -287,6 +309,17 @@ class HistoryNight:
             ):
                 wrong.append((exposure, has_dark, row["reason"]))
         return wrong
+
+    def _request_gone_raw(self) -> None:
+        """Check that a script learns of a kept result, and that an urgent request does not wait for a raw that is gone."""
+        exposure = next(exposure for exposure in self._exposures if len(exposure.gone) == len(self._detectors))
+        exposure_id = self._read_rows()[exposure.begin.isoformat()[:19]]["exposure_id"]
+        command = "request", "submit", "--exposure", exposure_id, "--wait", "--json"
+        assert "is kept" in run_rapid(*command, env=self.system.environment).stdout
+
+        repeated = run_rapid(*command, "--reprocess", "--priority", "urgent", env=self.system.environment)
+        assert json.loads(repeated.stdout)["state"] in {"done", "failed"}
+        assert not json.loads(repeated.stdout)["answer"]["is_complete"]
 
     def _read_grades(self) -> dict[str, str]:
         return {begin: row["grade"] for begin, row in self._read_rows().items() if row["image_type"] == "science"}

@@ -65,6 +65,20 @@
 {{- fail (printf "scalingPolicies: min_workers of %s is greater than max_workers" .group) }}
 {{- end }}
 {{- end }}
+{{- if and .duties (not .shadow) }}
+{{- fail "duties needs shadow; without it, the release has all duties, so remove the list" }}
+{{- end }}
+{{- if and (ne (int .maxBacklogWorkers) 50) (not (has .autoscaler (list "hpa" "keda"))) }}
+{{- fail "maxBacklogWorkers needs autoscaler: hpa or keda; elastic takes max_workers from scalingPolicies" }}
+{{- end }}
+{{- range $name, $limit := .quota }}
+{{- $own := toString $limit }}
+{{- $used := get $all.quota $name | toString }}
+{{- $hasSameUnit := eq (regexFind "[A-Za-z]*$" $own) (regexFind "[A-Za-z]*$" $used) }}
+{{- if and $hasSameUnit (gt (regexFind "^[0-9.]+" $own | float64) (regexFind "^[0-9.]+" $used | float64)) }}
+{{- fail (printf "singleFrame.quota replaces quota, so raise %s there too" $name) }}
+{{- end }}
+{{- end }}
 {{- if and .ingest.enabled .shadow (not (has "butler" .duties)) }}
 {{- fail "in shadow mode, ingest.enabled needs the duty butler" }}
 {{- end }}

@@ -4,10 +4,12 @@ import asyncio
 import socket
 from contextlib import asynccontextmanager
 
+import pytest
 from typer.testing import CliRunner
 
 from rapid.board.dispatch.valkey import EmbeddedValkey, free_port
 from rapid.cli import app
+from rapid.errors import ConfigurationError
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
 from rapid.publish.rubintv.bucket import list_checksums
@@ -64,6 +66,13 @@ async def test_a_past_night_is_copied_through_a_proxy(results, products, s3, tmp
     settings = make_settings(camera="LSSTCam", data=tmp_path, publish_rubintv=first, publish_rubintv_copy=copy)
     assert (await publish_nights(settings, [DAY], timeout_s=TIMEOUT_S))["is_complete"]
     assert list_checksums(open_products(second), "") == list_checksums(open_products(first), "") != {}
+
+
+async def test_an_unknown_profile_of_the_copy_is_reported_at_the_start(results, products, tmp_path):
+    copy = f"s3://remote?endpoint_url=http://127.0.0.1:{free_port()}&profile=misspelt"
+    buckets = {"publish_rubintv": str(tmp_path / "first"), "publish_rubintv_copy": copy}
+    with pytest.raises(ConfigurationError, match=r"publish_rubintv_copy.*misspelt"):
+        await publish_nights(make_settings(camera="LSSTCam", data=tmp_path, **buckets), [DAY], timeout_s=TIMEOUT_S)
 
 
 async def test_the_copy_drops_a_replaced_object_and_is_not_sent_what_it_has(tmp_path):

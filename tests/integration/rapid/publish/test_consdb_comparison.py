@@ -82,6 +82,11 @@ def test_the_report_has_differences_missing_exposures_and_delays(night, consdb_u
     assert "Our delay:   median 2.5 s, at most 4.0 s (n = 4)\nTheir delay: unknown" in result.output
     assert "psf_sigma_median 2 2 1.85 0.15" in " ".join(result.output.split())
     assert "Columns that only they fill:\n  ccdvisit1_quicklook: zero_point\n" in result.output
+    assert "may be its own" not in result.stderr
+
+    live = settings | {"RAPID_SHADOW": "false"}
+    result = CliRunner().invoke(app, ["sinks", "compare", str(NIGHT), "--data", str(tmp_path)], env=live)
+    assert "'their' values may be its own" in result.stderr
 
 
 def test_only_rows_that_are_seen_to_appear_get_a_time(monkeypatch):

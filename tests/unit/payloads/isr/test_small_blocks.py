@@ -1,5 +1,6 @@
 """Means of 4x4 pixels from the calibration pass, against those made from the finished image and its mask."""
 
+import threading
 from contextlib import closing
 
 import numpy as np
@@ -15,6 +16,7 @@ from rapid.definitions.pipeline.store import load_pipeline
 from rapid.worker.run import PipelineRunner, RawInput
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import NightPlan
+from tests.support.waiting import TIMEOUT_S
 from tests.unit.payloads.raw.amp_raws import DictCalibs, detector, expose, make_raw_frame, raw_bytes
 
 
@@ -106,3 +108,13 @@ def test_the_results_are_the_same_without_variance_and_checksums(sky_raw):
     assert (whole.frame.variance > 0).all()
     assert frugal.frame.variance is None
     assert (whole.result.provenance.raw_sha256, frugal.result.provenance.raw_sha256) == (sky_raw.sha256, "")
+
+
+def test_the_payloads_do_not_wait_for_the_checksum(sky_raw, monkeypatch):
+    runner, have_payloads_run = PipelineRunner(), threading.Event()
+    monkeypatch.setattr(runner, "compute_checksum", lambda raw: raw.sha256 * have_payloads_run.wait(TIMEOUT_S))
+    prepared = runner.prepare(sky_raw, pipeline=load_pipeline("quicklook"), camera=None)
+    assert not prepared.checksum.done()
+
+    have_payloads_run.set()
+    assert runner.describe(prepared, {}, run_label="prompt").result.provenance.raw_sha256 == sky_raw.sha256

@@ -62,3 +62,14 @@ def test_the_second_compiling_process_succeeds():
     # A command does not wait for it, and would only take longer if it failed.
     done = subprocess.run([sys.executable, "-c", SECOND_COMPILER_CODE], stderr=subprocess.PIPE, text=True, check=False)
     assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.slow("starts a process that loads every kernel")
+def test_the_warm_up_includes_the_kernels_of_the_trends():
+    code = (
+        "from replay.simulated.all_kernels import compile_all_kernels; compile_all_kernels(print)\n"
+        "from payloads.trend import kernels\n"
+        "print(all(kernel.signatures for kernel in (kernels.clean_columns, kernels.scan_columns)))"
+    )
+    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
+    assert done.stdout.splitlines()[-1] == "True"
