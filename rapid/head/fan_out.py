@@ -275,14 +275,16 @@ class FanOut:
     async def _post(self, to_post: ExposureToPost, plan: BatchPlan) -> None:
         """Enqueue one batch, or add to it, unless an earlier head has finished it."""
         exposure, key = to_post.exposure, to_post.make_key(plan)
-        stored, min_version = StoredBatch({}, None), 0
-        if revision := to_post.changes.revision:
-            min_version = await self._job_queue.execute(remove_outdated_batch, key, revision=revision)
+        stored, revision = StoredBatch({}, None), to_post.changes.revision
         if revision or exposure.list_finished_before(plan.pipeline):
             stored = await self._batches.load_stored(key)
         if to_post.is_done(plan, stored):
             return
 
+        min_version = 0
+        if revision:
+            n_kept = len(to_post.select_current(stored))
+            min_version = await self._job_queue.execute(remove_outdated_batch, key, revision=revision, n_kept=n_kept)
         pipeline = load_pipeline(plan.pipeline, self._registry)
         spec = to_post.make_spec(plan, pipeline, stored, min_version=min_version)
         _log_post(spec, await self._batches.enqueue(spec))

@@ -48,15 +48,22 @@ def redo(prefix: str, key: BatchKey, raws: Mapping[int, str]) -> RedisOperation[
     return _call_function(prefix, "redo", key, raws)
 
 
-def remove_outdated_batch(prefix: str, key: BatchKey, *, revision: int | None = None) -> RedisOperation[int]:
+def remove_outdated_batch(
+    prefix: str, key: BatchKey, *, revision: int | None = None, n_kept: int = 0
+) -> RedisOperation[int]:
     """Remove a batch with all its jobs. With ``revision``, do so only if it is for an earlier revision of the raws.
+
+    Parameters
+    ----------
+    n_kept
+        Number of its stored results that stay valid, for the counters.
 
     Returns
     -------
     version
         The last version of a summary that it has made or begun; 0 if it is unknown or stays.
     """
-    return int((yield call_function("remove_outdated", prefix, key.id, revision or "")))
+    return int((yield call_function("remove_outdated", prefix, key.id, revision or "", n_kept)))
 
 
 def discard_jobs(prefix: str, key: BatchKey, detector: int | None) -> RedisOperation[int]:

@@ -44,9 +44,9 @@ def test_a_short_night_of_site_events_is_accounted_for(tmp_path, monkeypatch, co
     use_light_pipelines(tmp_path / "pipelines", monkeypatch)
     camera = register_camera_of_size(9, tmp_path / "cameras", monkeypatch)
     scale = NightSize(
-        kills=1, exposures=3, detectors=list_detectors(camera), workers=2, outages=0, gap_s=0.1, events=9, disordered=8
+        kills=1, exposures=3, detectors=list_detectors(camera), workers=2, outages=0, gap_s=0.1, events=11, disordered=8
     )
-    schedule = make_schedule(15, scale)
+    schedule = make_schedule(16, scale)
     assert {fault.kind for fault in schedule.faults} >= set(EventKind)
     assert {kind for scene in schedule.scenes for kind in scene.disorder.values()} == set(DeliveryFault)
     assert any(scene.is_linked for scene in schedule.scenes)
@@ -54,7 +54,7 @@ def test_a_short_night_of_site_events_is_accounted_for(tmp_path, monkeypatch, co
     report = ChaosNight(schedule, scale, tmp_path / "night", camera, max_open=0.5, max_pause_s=3.0).play()
     print(report.text())
     assert report.problems == []
-    assert report.events == 9
+    assert report.events == 11
     assert sum(report.fates.values()) == report.raws == 3 * 9
 
 

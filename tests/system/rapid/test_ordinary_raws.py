@@ -12,8 +12,10 @@ import redis
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.models import Job, WorkerSpec
 from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.definitions.camera.store import load_camera
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
+from rapid.worker.raw_reader import RawReader
 from tests.support.ordinary import move_to, put, put_archive, put_expanding, put_with_odd_name, take_again
 from tests.support.raws import make_raw, raw_name
 from tests.support.records import make_result, make_summary
@@ -155,26 +157,10 @@ def test_raws_below_a_linked_folder_come_within_seconds(head):
 def test_a_job_finds_its_raw_where_it_was_moved(head):
     path = head.put(500)
     head.wait(lambda: head.posted(500))
-    moved = move_to(head.raws / "archive", path)
+    moved = move_to(head.raws / "older", move_to(head.raws / "archive", path))
     job = head.claim(500)
     assert job.raw_uri == str(path)
-    head.worker.fail(job, {"code": "not_found", "message": "no raw", "retry": "wait", "raw_uri": str(path)})
-    job = head.claim(500)
-    assert job.raw_uri == str(moved)
-    head.worker.complete(job, {"sky_level_adu": 1.0})
-
-
-def test_a_job_that_failed_finds_its_raw_when_it_is_tried_again_after_two_moves(head):
-    path = head.put(502)
-    head.wait(lambda: head.posted(502))
-    job = head.claim(502)
-    head.worker.fail(job, {"code": "payload_failed", "message": "no", "retry": "never"})
-    moved = move_to(head.raws / "older", move_to(head.raws / "archive", path))
-    head.worker.retry_dead_letter(job.job_id)
-    job = head.claim(502)
-    head.worker.fail(job, {"code": "not_found", "message": "no raw", "retry": "wait", "raw_uri": job.raw_uri})
-    job = head.claim(502)
-    assert job.raw_uri == str(moved)
+    assert RawReader(head.results, str(head.raws)).read(job, load_camera("LSSTCam")).uri == str(moved)
     head.worker.complete(job, {"sky_level_adu": 1.0})
 
 

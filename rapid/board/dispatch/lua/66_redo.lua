@@ -71,8 +71,9 @@ redis.register_function('rapid_v1_redo', function(keys, args)
   return #detectors
 end)
 
--- remove_outdated: ARGV batch, revision of the raws or ''. Removes a batch that was enqueued for an earlier revision, or for
--- any, with its jobs and its dead letters. Returns the last version of a summary that it has made or begun.
+-- remove_outdated: ARGV batch, revision of the raws or '', number of stored results that stay valid. Removes a batch that
+-- was enqueued for an earlier revision, or for any, with its jobs and its dead letters. Returns the last version of a
+-- summary that it has made or begun.
 register_freeing('rapid_v1_remove_outdated', function(keys, args)
   local c, batch = context(keys), args[1]
   local fields = read_batch(c, batch, 'spec', 'pool', 'version', 'gathering')
@@ -86,6 +87,9 @@ register_freeing('rapid_v1_remove_outdated', function(keys, args)
     redis.call('DEL', c.P .. 'dead:' .. job)
     redis.call('ZREM', c.P .. 'dead', job)
   end
+
+  local n_replaced = redis.call('SCARD', c.P .. 'finished:' .. batch) - args[3]
+  count(c, n_replaced < 0 and 'finished' or 'results_replaced', math.abs(n_replaced)) -- a stored result may be unreported
   delete_batch(c, batch)
   return fields.version + fields.gathering
 end)

@@ -26,7 +26,7 @@ from rapid.cli.camera_new import add_missing_rig, write_new_camera
 from rapid.cli.stores import Stores
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
-from rapid.errors import RefusedError
+from rapid.errors import NotFoundError, RefusedError
 from rapid.outside.arrival import raw_locator
 from rapid.outside.arrival.decide import FileKind
 from rapid.outside.arrival.inspect_file import inspect_file
@@ -254,8 +254,9 @@ def test_roles_find_a_raw_that_was_renamed_into_a_folder_of_another_date(make_si
         assert night[first].raws == listing.exposure(first).raws == {0: str(moved)}
         assert second not in night
         locator = raw_locator.RawLocator.for_role(camera, results, str(site.raws))
-        assert locator.is_replaced(str(replaced), second, 0)
-        assert not locator.is_replaced(str(moved), first, 0)
+        assert locator.read(locator.describe_job(first, "quicklook", 0, str(replaced)))[0] == str(moved)
+        with pytest.raises(NotFoundError):
+            locator.read(locator.describe_job(second, "quicklook", 0, str(replaced)))
     assert site.run("status", site.raws).stdout.endswith("4 raws: 3 used, 1 merged\n")
 
 

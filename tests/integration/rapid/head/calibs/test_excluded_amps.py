@@ -142,7 +142,7 @@ def test_exposures_in_which_the_detector_was_excluded_are_skipped(make):
     assert result.metrics["n_inputs_excluded"] == 2
     assert "rings" in result.metrics["inputs_excluded"]
     exclude_amp(lab, amp=None, first=2)
-    with pytest.raises(PayloadError, match="0 exposures to build a bias from"):
+    with pytest.raises(PayloadError, match=r"no exposure is left to build from .*rings"):
         lab.build("bias", exposures)
 
 
