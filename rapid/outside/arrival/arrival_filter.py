@@ -115,8 +115,7 @@ class ArrivalFilter:
         if novelty in IGNORED_RELATIONS:
             log.debug("duplicate raw is ignored", uri=version.uri, first=previous.uri if previous else None)
             return None, novelty, previous
-        has_other_pixels = novelty in {RawRelation.REPLACEMENT, RawRelation.ORIGINAL}
-        replaced_uri = previous.uri if previous and has_other_pixels else None
+        replaced_uri = previous.uri if previous and novelty is RawRelation.REPLACEMENT else None
         if replaced_uri is not None:
             log.warning(
                 "raw replaces an earlier one",

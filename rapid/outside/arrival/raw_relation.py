@@ -91,7 +91,7 @@ def _compare_fingerprints(current: RawVersion, previous: RawVersion) -> RawRelat
     if new.is_smaller_copy_of(old) or new.n_processing_indications > old.n_processing_indications:
         return RawRelation.PROCESSED_COPY
     if old.is_smaller_copy_of(new) or new.n_processing_indications < old.n_processing_indications:
-        return RawRelation.ORIGINAL
+        return None if is_same_uri else RawRelation.ORIGINAL  # In its place, it is a replacement like any other.
     return None
 
 

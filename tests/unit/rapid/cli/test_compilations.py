@@ -3,12 +3,15 @@
 import io
 import subprocess
 import sys
+from unittest.mock import Mock
 
 import pytest
 
 from payloads.kernel import progress
+from payloads.trend import kernels as trend_kernels
 from rapid.cli.progress import CLEAR_LINE, show_compilation_progress
 from rapid.cli.warm_up import SECOND_COMPILER_CODE
+from replay.simulated.all_kernels import compile_all_kernels
 
 
 class Terminal(io.StringIO):
@@ -64,12 +67,13 @@ def test_the_second_compiling_process_succeeds():
     assert done.returncode == 0, done.stderr
 
 
-@pytest.mark.slow("starts a process that loads every kernel")
-def test_the_warm_up_includes_the_kernels_of_the_trends():
-    code = (
-        "from replay.simulated.all_kernels import compile_all_kernels; compile_all_kernels(print)\n"
-        "from payloads.trend import kernels\n"
-        "print(all(kernel.signatures for kernel in (kernels.clean_columns, kernels.scan_columns)))"
-    )
-    done = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True)
-    assert done.stdout.splitlines()[-1] == "True"
+@pytest.mark.slow("runs every kernel")
+def test_the_warm_up_runs_every_kernel_of_the_trends(monkeypatch):
+    names = "_column_medians", "_group_medians", "clean_columns", "scan_columns"
+    spies = {name: Mock(wraps=getattr(trend_kernels, name)) for name in names}
+    for name, spy in spies.items():
+        monkeypatch.setattr(trend_kernels, name, spy)
+
+    compile_all_kernels(print)
+
+    assert all(spy.called for spy in spies.values())
