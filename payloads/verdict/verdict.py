@@ -316,6 +316,7 @@ class ExposureVerdict(Verdict):
     exposure_id: int
     image_type: str
     version: int = Field(description="Version of the summary, from 1; later ones have more results.")
+    kept_note: str = Field(default="", description="Why it rests on an earlier result; usually empty.")
 
 
 def capitalise(text: str) -> str:

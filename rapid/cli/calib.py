@@ -285,7 +285,7 @@ def _parse_time(text: str | None, option: str) -> datetime | None:
 
 def _describe_use(record: CalibRecord, in_use: set[str]) -> str:
     if record.calib_id in in_use:
-        return "in use"
+        return "in use" if record.status == CalibState.CERTIFIED else "in use, unless the sky prefers an earlier one"
     return "" if record.status == CalibState.CERTIFIED else one_line(record.state_reason)
 
 

@@ -58,6 +58,7 @@ def _read_newest_exposure(job_queue: Any, kept_detectors: frozenset[int] = froze
 
     The ``kept_detectors`` have a stored result, whatever the job queue says of their last job.
     """
+    from payloads.verdict.verdict import UnmeasuredCode
     from rapid.board.dispatch.commands import MAX_RECENT
     from rapid.board.dispatch.verdicts import read_last_verdict
     from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
@@ -84,6 +85,7 @@ def _read_newest_exposure(job_queue: Any, kept_detectors: frozenset[int] = froze
             "name": name_exposure(verdict.exposure_id, judged_batch.info if judged_batch else {}),
             "file_name": file_name,
             "text": verdict.text,
+            "unmeasured_metrics": [entry.why for entry in verdict.not_measured if entry.code == UnmeasuredCode.METRIC],
         }
     detectors_by_state: dict[str, list[int]] = {}
     for detector, status in sorted(batch_state.detectors.items()):
@@ -123,7 +125,8 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None,
     if (verdict := newest_exposure["verdict"]) is not None:
         label = label_exposure(verdict["exposure_id"], verdict["file_name"], verdict["name"])
         text = verdict["text"] + (f" FWHM {recent.fwhm}." if recent.fwhm else "")
-        lines[:0] = describe_verdict(label, text, recent.observer_grade)
+        notes = [f"  {one_line(why)}" for why in verdict["unmeasured_metrics"]]
+        lines[:0] = [*describe_verdict(label, text, recent.observer_grade), *notes]
     names = _load_detector_names(camera) if newest_exposure["excluded"] else {}
     names_by_reason: dict[str, list[str]] = {}
     for detector_id, reason in newest_exposure["excluded"].items():

@@ -265,9 +265,6 @@ class Gatherer:
 
 def make_event_data(summary: ExposureSummary) -> dict[str, object]:
     """Return the data of the event for a new summary."""
-    field_names = ("day_obs", "version", "n_finished", "n_expected", "is_complete", "image_type", "products")
-    return {name: getattr(summary, name) for name in field_names} | {
-        "reason": summary.reason.value,
-        "measured_fraction": summary.metrics.get("measured_fraction"),
-        "verdict": None if summary.verdict is None else summary.verdict.to_stored(),
-    }
+    field_names = ("day_obs", "n_finished", "n_expected", "is_complete", "products")
+    details = {"reason": summary.reason.value, "measured_fraction": summary.metrics.get("measured_fraction")}
+    return make_revision_data(summary) | {name: getattr(summary, name) for name in field_names} | details

@@ -52,7 +52,8 @@ class ExposureToPost:
         """Return a batch that repeats none of the stored work, except for raws that have changed."""
         exposure, info, choice = self.exposure, self.info, self.choice
         finished = stored.select_metrics(self.select_current(stored))
-        n_summarised = stored.summary.n_finished if stored.summary and self._has_current_summary(stored) else 0
+        has_outdated_summary = stored.summary is not None and not self._has_current_summary(stored)
+        n_summarised = stored.summary.n_finished if stored.summary and not has_outdated_summary else 0
         has_new_header = exposure.enqueued_info not in (None, info)
 
         raws, control = plan.raws, dict(choice.control)
@@ -79,6 +80,6 @@ class ExposureToPost:
             summary_finished=min(n_summarised, len(finished)),
             time_limit_ms=plan.time_limit_ms,
             gather_timeout_ms=choice.timeouts.gather_ms,
-            regather_timeout_ms=choice.timeouts.regather_ms,
+            regather_timeout_ms=choice.timeouts.gather_ms if has_outdated_summary else choice.timeouts.regather_ms,
             deadline_ms=choice.timeouts.deadline_ms,
         )

@@ -10,7 +10,6 @@ from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.identity import has_id_from_time
 from rapid.errors import (
     NOT_A_RAW_CODES,
     BadRecordError,
@@ -61,7 +60,7 @@ class Quarantine:
         # A duplicate is readable but stays quarantined. Otherwise a restarted head that finds the duplicate first would
         # process it instead of the raw that was chosen earlier.
         code = self.errors_by_uri[uri][0]
-        if code in {SharedBeginError.code, SmallerCopyError.code} and has_id_from_time(raw.info, self._camera):
+        if code in {SharedBeginError.code, SmallerCopyError.code} and raw.has_guessed_id(self._camera):
             return False
         if code == ProcessedCopyError.code and raw.fingerprint is not None and raw.fingerprint.n_processing_indications:
             return False

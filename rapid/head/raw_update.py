@@ -4,6 +4,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
+from rapid.definitions.exposure.detector_files import split_uri
 from rapid.outside.arrival.fingerprint import hash_uri
 from rapid.outside.arrival.models import RawVersion
 from rapid.outside.arrival.raw_relation import RawRelation, compare_raws, restore_version
@@ -48,9 +49,8 @@ class RawUpdate:
             if relation is RawRelation.REPLACEMENT and stored:
                 self._begin_take_if_later(stored.start, start)
 
-        new = StoredRawVersion(
-            version.size_bytes, version.mtime_or_etag, version.fingerprint_text, hash_uri(version.uri), start
-        )
+        uri_digest = hash_uri(split_uri(version.uri)[0])
+        new = StoredRawVersion(version.size_bytes, version.mtime_or_etag, version.fingerprint_text, uri_digest, start)
         self.record = replace(self.record, contents=self.record.contents | {key: new})
         return relation
 

@@ -19,6 +19,7 @@ import redis
 from astropy.io import fits
 
 from rapid.cli.camera_new import infer_camera
+from rapid.client import RapidClient
 from rapid.stores.results.store import open_results
 from tests.chaos.losses import truncate
 from tests.compatibility.installation import open_installation
@@ -76,6 +77,7 @@ class HistoryNight:
         """Run all events, wait for the right rows after each, and compare the grades at the end."""
         events = [self._reuse_name, self._edit_in_place, self._solve_in_place, self._move, self._empty_redis]
         events += [self._correct_type_to_light, self._correct_type_to_bias, self._expose_cloud]
+        events += [self._correct_start] * (len(self._detectors) == 1)
         events += [self._restart_counter] * ("count" in self._numbering)
         events += [self._send_stale_type_first] * ("mosaic" in self._numbering)
         events += [self._retake_partly, self._retake_slowly, self._retake_and_move] * ("named" in self._numbering)
@@ -179,6 +181,12 @@ class HistoryNight:
     def _solve_in_place(self) -> None:
         with fits.open(self._find_raw(self._choose_intact(), 0), mode="update") as hdus:
             hdus[0].header.update({f"SOLVED{number}": number for number in range(60)})
+
+    def _correct_start(self) -> None:
+        exposure = self._choose_intact()
+        exposure.begin += timedelta(seconds=5)
+        for path in (self._find_original(exposure, 0), self._find_raw(exposure, 0)):
+            fits.setval(path, "DATE-OBS", value=exposure.begin.isoformat(timespec="seconds"))
 
     def _move(self) -> None:
         path = self._find_raw(self._choose_intact(), 0)
@@ -314,6 +322,8 @@ class HistoryNight:
         """Check that a script learns of a kept result, and that an urgent request does not wait for a raw that is gone."""
         exposure = next(exposure for exposure in self._exposures if len(exposure.gone) == len(self._detectors))
         exposure_id = self._read_rows()[exposure.begin.isoformat()[:19]]["exposure_id"]
+        with RapidClient(self.system.environment["RAPID_REDIS_URL"], CAMERA) as client:
+            assert "is kept" in client.next_verdict(int(exposure_id)).kept_note
         command = "request", "submit", "--exposure", exposure_id, "--wait", "--json"
         assert "is kept" in run_rapid(*command, env=self.system.environment).stdout
 

@@ -153,7 +153,8 @@ class Progress:
         return state.ended_s is not None and time.monotonic() - state.ended_s > self._silence_s
 
     def _measure_wait_s(self, state: _Item) -> float:
-        if state.ended_s is None or math.isinf(self._silence_s):
+        is_retried_at_once = math.isfinite(self._silence_s) and self.stage is not Stage.PLUGINS
+        if state.ended_s is None or not is_retried_at_once:
             return time.monotonic() - state.first_s
         return state.ended_s - state.first_s
 

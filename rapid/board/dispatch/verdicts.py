@@ -21,7 +21,8 @@ MAX_EARLIER_VERDICT_AGE_MS = 600_000
 def make_revision_data(summary: ExposureSummary) -> dict[str, object]:
     """Return the data of the event ``products_added`` for a stored summary whose verdict may have been made again."""
     verdict = None if summary.verdict is None else summary.verdict.to_stored()
-    return {"version": summary.version, "products": {}, "image_type": summary.image_type, "verdict": verdict}
+    data = {"version": summary.version, "products": {}, "image_type": summary.image_type, "verdict": verdict}
+    return data | ({"kept_note": summary.kept_note} if summary.kept_note else {})
 
 
 def get_verdict(event: Event) -> ExposureVerdict | None:
@@ -34,9 +35,9 @@ def _get_new_or_revised_verdict(event: Event) -> ExposureVerdict | None:
     verdict_fields = event.data.get("verdict") if has_verdict else None
     if not verdict_fields or event.exposure_id is None:
         return None
-    identity = {"exposure_id": event.exposure_id} | {name: event.data.get(name) for name in ("image_type", "version")}
+    identity = {name: event.data[name] for name in event.data.keys() & {"image_type", "version", "kept_note"}}
     try:
-        return ExposureVerdict.model_validate(verdict_fields | identity)
+        return ExposureVerdict.model_validate(verdict_fields | identity | {"exposure_id": event.exposure_id})
     except ValidationError:
         return None
 

@@ -35,10 +35,16 @@ class LiveBatch:
     judged_at: datetime | None = None
     """When it first had a final verdict, UTC. A late CCD can make a later one provisional again."""
 
+    def has_outlived(self, summary: ExposureSummary) -> bool:
+        """Return whether it has a later summary, or has begun again for raws that have changed since this one."""
+        is_of_earlier_raws = summary.control.get(REVISION_KEY, 0) < self.control.get(REVISION_KEY, 0)
+        return is_of_earlier_raws or (self.summary is not None and self.summary.version > summary.version)
+
     def set_control(self, control: Mapping[str, Any]) -> None:
-        """Record the settings of the batch. If it has begun again for changed raws, no detector stays finished."""
+        """Record the settings of the batch. If it has begun again for changed raws, its earlier outcome is forgotten."""
         if control.get(REVISION_KEY, 0) > self.control.get(REVISION_KEY, 0):
             self.detector_statuses.clear()
+            self.summary, self.provisional_verdict, self.n_provisional_ccds = None, None, 0
         self.control = control or self.control
 
     @property

@@ -259,12 +259,12 @@ class LiveNight:
             # The version is the same, but later pipelines ("afterburners"), the plots or a new verdict have changed it.
             batch.summary = compact_summary(summary)
             return []
-        if batch.summary is not None and batch.summary.version > summary.version:
+        if batch.has_outlived(summary):
             return None
+        batch.set_control(summary.control)
         batch.summary = compact_summary(summary)
         batch.image_type = summary.image_type
         batch.info.update(summary.info)
-        batch.set_control(summary.control)
         changed_statuses = []
         if self._keeps_detector_data(summary.exposure):
             for detector, status in summary.detectors.items():

@@ -16,7 +16,6 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.formats import parse_name
-from rapid.definitions.exposure.identity import has_id_from_time
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, parse_raw_name
 from rapid.errors import (
@@ -89,14 +88,14 @@ class ArrivalFilter:
             arrival, novelty, previous = self._admit(raw, current)
             if arrival is not None:
                 arrivals.append(arrival)
-            if previous is None or uncompressed_uri(current.uri) == uncompressed_uri(previous.uri):
+            if previous is None or _name_file(current) == _name_file(previous):
                 continue
             dropped_raw, kept_raw = (current, previous) if arrival is None else (previous, current)
             if novelty in {RawRelation.PROCESSED_COPY, RawRelation.ORIGINAL}:
                 arrivals.append(
                     make_quarantine(dropped_raw.uri, _describe_copy(dropped_raw, kept_raw), dropped_raw.size_bytes)
                 )
-            elif novelty in {RawRelation.REPLACEMENT, RawRelation.SUPERSEDED} and _has_id_from_time(raw.info):
+            elif novelty in {RawRelation.REPLACEMENT, RawRelation.SUPERSEDED} and _has_guessed_id(raw):
                 arrivals.append(_quarantine_collision(dropped_raw, kept_raw, raw.info))
         return arrivals
 
@@ -141,6 +140,10 @@ class ArrivalFilter:
         return arrival, novelty, previous
 
 
+def _name_file(raw: RawVersion) -> str:
+    return uncompressed_uri(split_uri(raw.uri)[0])
+
+
 def _describe_copy(copy: RawVersion, raw: RawVersion) -> ProcessedCopyError:
     """Return the reason why a copy is quarantined."""
     name = format_uri(split_uri(raw.uri)[0])
@@ -150,18 +153,19 @@ def _describe_copy(copy: RawVersion, raw: RawVersion) -> ProcessedCopyError:
     return ProcessedCopyError(f"it is a processed copy of {name}")
 
 
-def _has_id_from_time(info: ExposureInfo) -> bool:
+def _has_guessed_id(raw: RawHeader) -> bool:
     try:
-        return has_id_from_time(info, load_camera(info.camera))
+        return raw.has_guessed_id(load_camera(raw.info.camera))
     except NotFoundError:
         return False  # the camera has no stored definition, so it is unknown how its ids are made
 
 
 def _quarantine_collision(raw: RawVersion, kept_raw: RawVersion, info: ExposureInfo) -> RawQuarantined:
-    """Quarantine one of two files that got the same id from their start time, so that the user is notified."""
+    """Quarantine one of two files that got the same guessed id and have the same start, so that the user is notified."""
     error = SharedBeginError(
         f"exposure {info.exposure_id} is also {format_uri(kept_raw.uri)}, which began in the same second and is kept: name "
-        f"the header key with the sequence number, `headers: {{seq_num: KEY}}` in {info.camera}'s definition"
+        f"the header key with the sequence number, `headers: {{seq_num: KEY}}` in {info.camera}'s definition. If "
+        "the files are those of different CCDs, list these under `detectors`"
     )
     return make_quarantine(raw.uri, error, raw.size_bytes)
 

@@ -8,7 +8,7 @@ derive the same exposure id.
 A master, or a raw without a start time, gets the same treatment, starting from the number of `rapid.outside.arrival.undated_files`.
 """
 
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
@@ -22,7 +22,7 @@ from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_seq_num
 from rapid.errors import SharedBeginError
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.decide import FileKind
-from rapid.outside.arrival.fingerprint import Fingerprint, hash_uri
+from rapid.outside.arrival.fingerprint import Fingerprint, hash_uri, is_digest_of
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore
@@ -88,23 +88,25 @@ class _NightNumbers:
     raws_by_seq_num: dict[int, dict[int | None, _NumberedRaw]] = field(default_factory=dict)
     """The raws of each exposure, by detector. There are none if an earlier release has stored no fingerprints."""
     raws_by_start: dict[str, list[_NumberedRaw]] = field(default_factory=dict)
-    seq_nums_by_pixels: dict[str, int] = field(default_factory=dict)
-    """Numbers by the digest of the pixels, which identifies the raws without a start time of their own."""
+    raws_by_pixels: dict[str, _NumberedRaw] = field(default_factory=dict)
 
     def add(self, numbered: _NumberedRaw, detector: int | None) -> None:
         self.raws_by_seq_num.setdefault(numbered.seq_num, {})[detector] = numbered
         if numbered.fingerprint.begin:
             self.raws_by_start.setdefault(numbered.fingerprint.start_second, []).append(numbered)
-        self.seq_nums_by_pixels.setdefault(numbered.fingerprint.pixel_digest, numbered.seq_num)
+        self.raws_by_pixels.setdefault(numbered.fingerprint.pixel_digest, numbered)
 
     def find(self, raw: GuessedRaw) -> int | None:
         """Return the number of a raw's exposure; None if it needs an unused one."""
         holders = self.raws_by_seq_num.get(raw.own_seq_num)
         is_unknown = holders == {} and raw.fingerprint.begin
-        if is_unknown or (raw.is_counted and (not holders or _is_in(holders.values(), raw))):
+        if is_unknown or (raw.is_counted and (not holders or any(_has_start_of(one, raw) for one in holders.values()))):
             return raw.own_seq_num
-        if not raw.fingerprint.begin:
-            return self.seq_nums_by_pixels.get(raw.fingerprint.pixel_digest)
+
+        twin = self.raws_by_pixels.get(raw.fingerprint.pixel_digest)
+        is_same_file = twin and is_digest_of(twin.uri_digest, raw.uri_for_seq_num(twin.seq_num))
+        if is_same_file or not raw.fingerprint.begin:  # The start in its header may have been corrected.
+            return twin.seq_num if twin else None
         if raw.detector is not None:
             return self._find_in_mosaic(raw)
         return _find_seq_num(self.raws_by_start.get(raw.fingerprint.start_second, []), raw)
@@ -114,7 +116,7 @@ class _NightNumbers:
         start, gaps_s = datetime.fromisoformat(raw.fingerprint.begin), {}
         for seq_num, raws in self.raws_by_seq_num.items():
             other = raws.get(raw.detector) or next(iter(raws.values()), None)
-            if other and other.fingerprint.begin and (raw.detector not in raws or _is_in([other], raw)):
+            if other and other.fingerprint.begin and (raw.detector not in raws or _has_start_of(other, raw)):
                 gaps_s[seq_num] = abs(datetime.fromisoformat(other.fingerprint.begin) - start).total_seconds()
 
         tolerance_s = max(MIN_START_TOLERANCE_S, raw.exposure_time_s / 2)
@@ -128,13 +130,8 @@ class _NightNumbers:
         return next((number for number in candidates if number not in self.raws_by_seq_num), None)
 
 
-def _is_in(others: Iterable[_NumberedRaw], raw: GuessedRaw) -> bool:
-    """Return whether one of some raws has the start of another, or is its file before the start was corrected."""
-    return any(
-        other.fingerprint.start_second == raw.fingerprint.start_second != ""
-        or (other.fingerprint.pixel_digest, other.uri_digest) == (raw.fingerprint.pixel_digest, hash_uri(raw.uri))
-        for other in others
-    )
+def _has_start_of(other: _NumberedRaw, raw: GuessedRaw) -> bool:
+    return other.fingerprint.start_second == raw.fingerprint.start_second != ""
 
 
 def make_enqueued_raws_reader(results: ResultsStore, camera: Camera) -> EnqueuedRawsReader:
@@ -201,7 +198,7 @@ class SequenceNumberAssigner:
         if (seq_num := night.find(raw)) is None and (seq_num := night.find_unused(raw)) is None:
             raise SharedBeginError(f"all {N_SEQ_NUMS} sequence numbers of the night are in use")
         if raw.detector not in night.raws_by_seq_num.get(seq_num, {}):
-            night.add(_NumberedRaw(seq_num, raw.fingerprint, hash_uri(raw.uri_for_seq_num(seq_num))), raw.detector)
+            night.add(_NumberedRaw(seq_num, raw.fingerprint, hash_uri(split_uri(raw.uri)[0])), raw.detector)
         return seq_num
 
     def resolve_uri(self, path: str) -> str:
@@ -236,7 +233,9 @@ def _find_seq_num(raws_of_second: list[_NumberedRaw], raw: GuessedRaw) -> int | 
     raws_with_same_start = [other for other in raws_of_second if other.fingerprint.begin == fingerprint.begin]
     for other in raws_with_same_start:
         uncompressed = uncompressed_uri(raw.uri_for_seq_num(other.seq_num))
-        is_same_file = other.uri_digest in map(hash_uri, (uncompressed, *compressed_uris(uncompressed)))
+        is_same_file = any(
+            is_digest_of(other.uri_digest, uri) for uri in (uncompressed, *compressed_uris(uncompressed))
+        )
         if is_same_file or other.fingerprint.pixel_digest == fingerprint.pixel_digest:
             return other.seq_num
     # If the camera records only whole seconds, different exposures shorter than a second can have the same start time.

@@ -4,6 +4,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from hashlib import blake2b
 
+from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.fits_header import Hdu
 from rapid.definitions.exposure.models import ExposureInfo
 
@@ -136,3 +137,8 @@ def hash_end_bytes(end_bytes: bytes) -> str:
 def hash_uri(uri: str) -> str:
     """Return the short digest under which the URI of an enqueued raw is stored."""
     return blake2b(uri.encode(errors="surrogateescape"), digest_size=4).hexdigest()
+
+
+def is_digest_of(uri_digest: str, uri: str) -> bool:
+    """Return whether a stored digest is that of a raw's file. Earlier releases included the fragments of its URI."""
+    return uri_digest in {hash_uri(split_uri(uri)[0]), hash_uri(uri)}

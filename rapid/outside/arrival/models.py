@@ -10,8 +10,9 @@ from typing import Any
 
 from pydantic import Field, SkipValidation
 
+from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import numbered_uri, stand_in_uri
-from rapid.definitions.exposure.identity import with_seq_num
+from rapid.definitions.exposure.identity import has_guessed_counter, has_id_from_time, with_seq_num
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, parse_raw_name, split_stand_in_uri
 from rapid.documents import FrozenModel
@@ -51,6 +52,10 @@ class RawHeader:
     def has_stand_in_id(self) -> bool:
         """Whether its exposure id was assigned, because its header has no start time, or that of a master's input."""
         return split_stand_in_uri(self.uri)[1] is not None
+
+    def has_guessed_id(self, camera: Camera) -> bool:
+        """Return whether its id comes from its start, or from a counter that may restart."""
+        return has_id_from_time(self.info, camera) or has_guessed_counter(self.header, camera, parse_raw_name(self.uri))
 
     def with_stand_in_id(self, day_obs: int, seq_num: int) -> "RawHeader":
         """Return the raw with an assigned observing day and sequence number, also in its URI and its parts."""

@@ -2,9 +2,9 @@
 
 from enum import StrEnum
 
-from rapid.definitions.exposure.detector_files import extract_file_name
+from rapid.definitions.exposure.detector_files import extract_file_name, split_uri
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
-from rapid.outside.arrival.fingerprint import Fingerprint, hash_uri, is_same_content
+from rapid.outside.arrival.fingerprint import Fingerprint, is_digest_of, is_same_content
 from rapid.outside.arrival.models import RawVersion
 from rapid.stores.results.raw_contents import StoredRawVersion
 
@@ -48,7 +48,7 @@ def compare_raws(current: RawVersion, previous: RawVersion | None) -> RawRelatio
     if relation := _compare_fingerprints(current, previous):
         return relation
 
-    is_same_uri = current.uri == previous.uri
+    is_same_uri = _is_same_file(current, previous)
     has_same_size = current.size_bytes == previous.size_bytes
     is_unchanged = has_same_size and current.mtime_or_etag == previous.mtime_or_etag
     if is_unchanged and not _are_known(current, previous):
@@ -67,8 +67,12 @@ def restore_version(stored: StoredRawVersion, similar_uri: str, *, default_uri: 
     """Return a recorded raw. Only a digest of its URI is stored, which is compared with the forms of a similar one."""
     plain = uncompressed_uri(similar_uri)
     candidates = (similar_uri, plain, *compressed_uris(plain))
-    uri = next((candidate for candidate in candidates if hash_uri(candidate) == stored.uri_digest), default_uri)
+    uri = next((candidate for candidate in candidates if is_digest_of(stored.uri_digest, candidate)), default_uri)
     return RawVersion(uri, stored.size_bytes, stored.version_tag, stored.fingerprint)
+
+
+def _is_same_file(current: RawVersion, previous: RawVersion) -> bool:
+    return split_uri(current.uri)[0] == split_uri(previous.uri)[0]
 
 
 def _are_known(*versions: RawVersion) -> bool:
@@ -81,7 +85,7 @@ def _compare_fingerprints(current: RawVersion, previous: RawVersion) -> RawRelat
     new, old = Fingerprint.from_text(current.fingerprint_text), Fingerprint.from_text(previous.fingerprint_text)
     if new is None or old is None or new == old:
         return None
-    is_same_uri = current.uri == previous.uri
+    is_same_uri = _is_same_file(current, previous)
     if new.pixel_digest == old.pixel_digest:
         is_header_update = is_same_uri and new.header_digest != old.header_digest
         return RawRelation.HEADER_UPDATE if is_header_update else RawRelation.DUPLICATE

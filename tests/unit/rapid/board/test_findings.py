@@ -5,6 +5,7 @@ from types import SimpleNamespace
 import pytest
 
 from rapid.base.runtime import progress as progress_module
+from rapid.base.runtime.guard import Guard
 from rapid.base.runtime.progress import Progress, Stage, StageReport
 from rapid.board.dispatch.models import Event, EventKind, JobQueueStatus, QueueDepth, WorkerMode, WorkerState
 from rapid.board.health.findings import FindingKind, list_findings
@@ -111,3 +112,13 @@ def test_nights_are_stuck_if_their_queue_stands_still_and_not_if_it_is_long():
         nights.add_marks(left, now_s=600.0 * n)
         counts.append(report.n_items if (report := nights.progress.report()) else 0)
     assert counts == [0, 0, 0, 0, 0, 0, 2, 0]
+
+
+def test_one_failure_of_a_plugin_lasts_until_its_next_success_however_long_the_exposures_are(clock):
+    progress = Guard("gather step slow").progress
+    progress.fail("it has not returned")
+    clock.now_s += 61
+    assert find(progress) == [(FindingKind.SERVICE, True)]
+
+    progress.succeed()
+    assert find(progress) == []

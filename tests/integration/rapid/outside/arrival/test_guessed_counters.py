@@ -8,6 +8,7 @@ from rapid.cli.camera_new import infer_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.reader import read_info
 from rapid.head.raw_update import RawUpdate
+from rapid.outside.arrival.arrival_filter import ArrivalFilter
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import make_raw_version
 from rapid.outside.arrival.listing import RawListing
@@ -67,3 +68,17 @@ def test_the_numbers_stay_after_a_restart_and_in_listings(paths):
     assert [restarted.resolve_uri(str(path)) for path in reversed(paths)] == list(uris.values())[::-1]
     listed = RawListing(str(paths[0].parent), camera, lambda _day_obs: records).night(20261120)
     assert {exposure_id: raws.raws[0] for exposure_id, raws in listed.items()} == uris
+
+
+def test_another_file_with_the_same_counter_and_start_is_not_merged_silently(paths, monkeypatch):
+    camera = define_camera(paths, "", "")
+    monkeypatch.setenv("RAPID_CAMERA_PATH", str(paths[0].parents[1]))
+    second_ccd = write(paths[0].with_name("second_ccd.fits"), make_pixels(9), EXPNUM=1)
+
+    arrival_filter, arrivals = ArrivalFilter(), []
+    for path in (paths[0], second_ccd):
+        file = inspect_raw_file(path, camera)
+        version = make_raw_version(str(path), file.stat_signature, file.fingerprint_text)
+        arrivals += arrival_filter.admit_all(file.header, version)
+
+    assert "those of different CCDs" in arrivals[-1].reason
