@@ -221,7 +221,7 @@ class Demo:
         self._last_event_id = "0"
         self._is_watched = True
         self._pause_end_s = 0.0
-        self._last_advice = ""
+        self._last_action_codes: set[str] = set()
         self._live = Live(console=console, auto_refresh=False, transient=True)
 
     def _deliver_raws(self) -> None:
@@ -325,8 +325,9 @@ class Demo:
         """Leave the user time to read a verdict."""
         if summary.verdict is None or not (summary.is_sky and self._is_watched):
             return
-        is_new_action = summary.verdict.advice not in {"", self._last_advice}
-        self._last_advice = summary.verdict.advice
+        codes = {action.code for action in summary.verdict.actions}
+        is_new_action = not codes <= self._last_action_codes
+        self._last_action_codes = codes
         self._pause_end_s = time.monotonic() + (NEW_ACTION_PAUSE_S if is_new_action else VERDICT_PAUSE_S)
 
     def _play(self) -> bool:

@@ -4,29 +4,18 @@ To add a cause, add one row to `CauseKind` and one rule to `payloads.verdict.rul
 reports need no change.
 
 An action must be safe if a tired observer follows it literally and the diagnosis is wrong. No action opens or switches
-on anything. An action that starts with "If" leaves the decision to the next exposures.
+on anything. One that leaves the decision to the next exposures needs a row in `payloads.verdict.actions.DECISIONS`.
 """
 
 from dataclasses import dataclass, field
 from enum import Enum, StrEnum, auto
 from typing import NamedTuple, Self
 
+from payloads.verdict.actions import DECISIONS, REPEATED_SUFFIX, Advice
 from payloads.verdict.grades import Judgement, LimitedQuantity
 
 FWHM, ELLIPTICITY, TRANSPARENCY, SKY, USABLE, TIME = LimitedQuantity
 BAD = Judgement.BAD
-
-ACTION_CHECK_CAMERA = "Repeat the exposure. If it fails again, have the camera checked."
-ACTION_CHECK_DOME = "Check the position of the dome and the shutter."
-ACTION_CHECK_ROTATOR = "Check that the rotator is tracking before the next exposure."
-ACTION_DONUT_PAIR = "Take a donut pair and let the active optics correct it."
-ACTION_FIND_LIGHT = "Look for a light in the dome. Somebody may be working by it, so ask first."
-ACTION_IF_FADED = "If the next exposure is the same, look for cloud, then for frost on the window."
-ACTION_IF_LIGHT = "If it persists, look for a light in the dome."
-ACTION_IF_WIDE = "If the next exposures are as wide, run a focus sweep."
-ACTION_REPORT_AMPS = "Continue, and report {names:names} to camera support."
-ACTION_FOCUS_SWEEP = "Run a focus sweep."
-ACTION_TWILIGHT = "Continue with shorter exposures or redder filters."
 
 
 class CauseGroup(StrEnum):
@@ -103,7 +92,7 @@ class CauseSpec:
     title, meaning
         The name of the cause, and an explanation for observers.
     messages
-        The ways to report it, by variant. The first is the default.
+        The ways to report it, by variant. The first is the default. Each conditional action adds one for its decision.
     explains
         The requirements that an exposure can miss because of it.
     group
@@ -124,6 +113,11 @@ class CauseSpec:
     role: Role = Role.SPECIFIC
     is_actionable: bool = False
     is_always_reported: bool = False
+
+    def __post_init__(self) -> None:
+        for variant, message in list(self.messages.items()):
+            if decision := DECISIONS.get(message.action):
+                self.messages[f"{variant}{REPEATED_SUFFIX}"] = message._replace(action=decision.advice)
 
 
 class CauseKind(StrEnum):
@@ -158,10 +152,10 @@ class CauseKind(StrEnum):
         explains=(USABLE, TIME), is_actionable=True, group=BACKGROUND, role=Role.NO_IMAGE)
     READ_OUT_FAILED = "read_out_failed", CauseSpec(
         "Readout failure", "The raws have no signal, only a part of it, or the pixels of an earlier exposure.",
-        {"empty": Message("Readout failure: the raws contain no signal, not even read noise", ACTION_CHECK_CAMERA, BAD),
-         "repeated": Message("Readout failure: the camera sent an earlier image again", ACTION_CHECK_CAMERA, BAD),
-         "swapped": Message("Readout failure: two parts of the image have changed places", ACTION_CHECK_CAMERA, BAD),
-         "region": Message("Incomplete readout: {lost:percent} of the field is empty{place}", ACTION_CHECK_CAMERA)},
+        {"empty": Message("Readout failure: the raws contain no signal, not even read noise", Advice.IF_CAMERA_FAILS, BAD),
+         "repeated": Message("Readout failure: the camera sent an earlier image again", Advice.IF_CAMERA_FAILS, BAD),
+         "swapped": Message("Readout failure: two parts of the image have changed places", Advice.IF_CAMERA_FAILS, BAD),
+         "region": Message("Incomplete readout: {lost:percent} of the field is empty{place}", Advice.IF_CAMERA_FAILS)},
         explains=(USABLE, TIME), is_actionable=True, group=CAMERA, role=Role.NO_IMAGE)
     LOOKS_LIKE_FLAT = "looks_like_flat", CauseSpec(
         "Probably a flat", "The image is bright and has no stars, but its header says that it is a science exposure.",
@@ -172,7 +166,7 @@ class CauseKind(StrEnum):
         "No light from the sky", "Neither stars nor sky background reach the camera.",
         {"dark": Message("No light from the sky: the dome, a cover or the shutter may be closed",
                          "Find out what is closed, and why, before anything is opened.", BAD),
-         "dome": Message("No stars: the header says that the dome blocks the whole beam", ACTION_CHECK_DOME, BAD)},
+         "dome": Message("No stars: the header says that the dome blocks the whole beam", Advice.CHECK_DOME, BAD)},
         is_actionable=True, group=LIGHT, role=Role.NO_IMAGE)
 
     # The shape of stars.
@@ -184,13 +178,13 @@ class CauseKind(StrEnum):
     ROTATOR = "rotator", CauseSpec(
         "Rotator fault", "The field turned during the exposure. Stars are arcs about its centre, and longest at its edge.",
         {"arcs": Message("Rotator fault: the field turned by {angle:.2g}°, and stars at its edge are arcs of {length:size}",
-                         ACTION_CHECK_ROTATOR),
-         "telemetry": Message("Rotator fault: its tracking error adds {blur:size} of blur", ACTION_CHECK_ROTATOR)},
+                         Advice.CHECK_ROTATOR),
+         "telemetry": Message("Rotator fault: its tracking error adds {blur:size} of blur", Advice.CHECK_ROTATOR)},
         explains=(FWHM, ELLIPTICITY, USABLE, TIME), is_actionable=True, group=MOVEMENT, role=Role.SUBSYSTEM)
     HEXAPOD = "hexapod", CauseSpec(
         "Hexapod motion", "The hexapod of the camera or of the secondary mirror moved while the shutter was open.",
         {"telemetry": Message("Hexapod motion: {hexapod} moved during the exposure, which adds {blur:size} of blur",
-                              "Repeat the exposure. If it happens again, have the hexapods checked.")},
+                              Advice.IF_HEXAPOD_MOVES)},
         explains=(FWHM, ELLIPTICITY, USABLE, TIME), is_actionable=True, group=MOVEMENT, role=Role.SUBSYSTEM)
     ACTIVE_OPTICS = "active_optics", CauseSpec(
         "No active optics", "The loop of the active optics is open, so nothing corrects the focus and the mirrors.",
@@ -207,18 +201,17 @@ class CauseKind(StrEnum):
          "stopped": Message("Tracking has stopped: there are no stars, and the right ascension runs on with the sky",
                             "Find out why the mount has stopped. It may have reached a limit.", BAD),
          "smeared": Message("The telescope moved: {fraction:percent} of the starlight is in tails or secondary images, up to {length:size} away",
-                            "Repeat the exposure. If it happens again, check the mount and the guider.", BAD),
+                            Advice.IF_MOUNT_FAILS, BAD),
          "excursion": Message("The mount left its track: stars have sharp cores, and much of their light is in trails",
-                              "Repeat the exposure. If it happens again, check the mount and the guider.", BAD),
+                              Advice.IF_MOUNT_FAILS, BAD),
          "brief": Message("The mount left its track for a moment: bright stars may have faint trails",
-                          "If it happens again, check the mount and the guider."),
+                          Advice.IF_MOUNT_SLIPS),
          "tails": Message("Faint tails: {fraction:percent} of the starlight is up to {length:size} from the stars",
-                          "If the next exposure has them too, check the mount and the guider.", Judgement.USABLE)},
+                          Advice.IF_TAILED, Judgement.USABLE)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
     DOUBLE_STARS = "double_stars", CauseSpec(
         "Doubled stars", "Every star appears twice, because the telescope jumped during the exposure.",
-        {"jump": Message("Doubled stars: the telescope jumped by {distance:size}",
-                         "Repeat the exposure. If it happens again, check {parts}.", BAD)},
+        {"jump": Message("Doubled stars: the telescope jumped by {distance:size}", Advice.IF_JUMPS, BAD)},
         is_actionable=True, group=MOVEMENT)
     WIND_SHAKE = "wind_shake", CauseSpec(
         "Wind shake", "The encoders or the guide stars show that the telescope shook.",
@@ -227,10 +220,8 @@ class CauseKind(StrEnum):
     MOTION = "motion", CauseSpec(
         "Elongated stars", "All stars are elongated in one direction. No telemetry distinguishes tracking from wind, "
         "or from the defocus of astigmatic optics.",
-        {"once": Message("Elongated stars: axis ratio {ratio:.2f}, from tracking or wind",
-                         "If the next exposure is elongated too, check guiding and wind."),
-         "persistent": Message("Elongated stars: axis ratio {ratio:.2f}, from tracking or wind",
-                               "Check guiding and wind, or take shorter exposures."),
+        {"once": Message("Elongated stars: axis ratio {ratio:.2f}, from tracking or wind", Advice.IF_ELONGATED),
+         "persistent": Message("Elongated stars: axis ratio {ratio:.2f}, from tracking or wind", Advice.CHECK_GUIDING),
          "oval": Message("Elongated stars: axis ratio {ratio:.2f}, and also wide and flat, from tracking, wind or focus",
                          "Take a short exposure. If its stars are round, check guiding and wind; if not, run a focus sweep."),
          "constant": Message("Elongated stars: axis ratio {ratio:.2f} at any exposure time, from focus, optics or vibration",
@@ -240,25 +231,24 @@ class CauseKind(StrEnum):
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
     FOCUS = "focus", CauseSpec(
         "Defocus", "The camera is not at best focus. Stars become wider and flatter, then discs or rings.",
-        {"move": Message("Defocus: it adds {blur:size} of blur", "Move the camera hexapod by {move:+.0f} µm."),
-         "side_unknown": Message("Defocus of {offset:.0f} µm: it adds {blur:size} of blur",
-                                 "Take a donut pair to find the direction."),
-         "uncertain": Message("Defocus: it adds {blur:size} of blur", "Take a donut pair to measure the offset."),
-         "sweep": Message("Defocus: it adds {blur:size} of blur", ACTION_FOCUS_SWEEP),
+        {"move": Message("Defocus: it adds {blur:size} of blur", Advice.MOVE_HEXAPOD),
+         "side_unknown": Message("Defocus of {offset:.0f} µm: it adds {blur:size} of blur", Advice.FIND_DIRECTION),
+         "uncertain": Message("Defocus: it adds {blur:size} of blur", Advice.MEASURE_OFFSET),
+         "sweep": Message("Defocus: it adds {blur:size} of blur", Advice.SWEEP_FOCUS),
          "rings": Message("Defocus: stars are discs or rings {diameter:size} across",
-                          "Run a focus sweep, unless the defocus is deliberate.", BAD),
+                          Advice.SWEEP_FOCUS_UNLESS_DELIBERATE, BAD),
          "steady": Message("Steady defocus: stars are {diameter:size} across in all exposures of this target",
                            "Is it deliberate? If so, grade this exposure Good. If not, run a focus sweep.", Judgement.USABLE),
          "focuser": Message("Defocus: the FWHM has grown by {growth:percent} since the focuser moved to {current}",
-                            "Return the focuser to {position}."),
+                            Advice.RETURN_FOCUSER),
          "focuser_rings": Message("Defocus: stars are discs or rings {diameter:size} across, with the focuser at {current}",
-                                  "Set the focuser to {position}, unless the defocus is deliberate.", BAD),
+                                  Advice.SET_FOCUSER_UNLESS_DELIBERATE, BAD),
          "expected": Message("Defocus: the FWHM has grown by {growth:percent}, and best focus is expected at {expected}",
-                             "Set the focuser to {position}."),
-         "flatter": Message("Probably defocus: stars are {growth:percent} wider and have flatter profiles than usual", ACTION_FOCUS_SWEEP),
+                             Advice.SET_FOCUSER),
+         "flatter": Message("Probably defocus: stars are {growth:percent} wider and have flatter profiles than usual", Advice.SWEEP_FOCUS),
          "flat": Message("Probably defocus: stars have flat tops and a FWHM of {fwhm:size}",
-                         "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),
-         "slight": Message("Defocus or vibration: stars have flatter profiles than usual", ACTION_IF_WIDE)},
+                         Advice.IF_UNUSUAL, Judgement.USABLE),
+         "slight": Message("Defocus or vibration: stars have flatter profiles than usual", Advice.IF_WIDE)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     DELIBERATE_DEFOCUS = "deliberate_defocus", CauseSpec(
         "Deliberate defocus", "The defocus is a part of a focus sweep, or the header, a limit on the FWHM or an observer "
@@ -267,33 +257,33 @@ class CauseKind(StrEnum):
          "sweep": Message("Focus sweep at {current}: {result}", explains=(TIME,), role=Role.SWEEP),
          "sweep_open": Message("Focus sweep at {current}: {result}", "If the sweep has ended, extend it to {side} positions.",
                                explains=(TIME,), role=Role.SWEEP),
-         "sweep_best": Message("Focus sweep at {current}: {result}", "Set the focuser to {position}.",
+         "sweep_best": Message("Focus sweep at {current}: {result}", Advice.SET_FOCUSER,
                                explains=(TIME,), role=Role.SWEEP)},
         explains=(FWHM, ELLIPTICITY), is_always_reported=True, group=WIDTH, role=Role.DECLARED)
     TILT = "tilt", CauseSpec(
         "Camera tilt", "The focus changes from one side of the field to the other.",
-        {"fit": Message("Camera tilt: it adds {blur:size} of blur", ACTION_DONUT_PAIR)},
+        {"fit": Message("Camera tilt: it adds {blur:size} of blur", Advice.TAKE_DONUT_PAIR)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     ABERRATIONS = "aberrations", CauseSpec(
         "Aberrations", "The mirrors are deformed or misaligned, which causes astigmatism, coma or trefoil.",
-        {"fit": Message("Optical aberrations: they add {blur:size} of blur", ACTION_DONUT_PAIR),
-         "lopsided": Message("Lopsided stars: the optics are misaligned, deformed or out of focus", ACTION_DONUT_PAIR,
+        {"fit": Message("Optical aberrations: they add {blur:size} of blur", Advice.TAKE_DONUT_PAIR),
+         "lopsided": Message("Lopsided stars: the optics are misaligned, deformed or out of focus", Advice.TAKE_DONUT_PAIR,
                              Judgement.USABLE, role=Role.GENERAL)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     FOCUS_DRIFT = "focus_drift", CauseSpec(
         "FWHM drift", "The FWHM has grown slowly during the night, as it does when a cooling telescope loses focus.",
         {"night": Message("FWHM drift: it has grown by {growth:percent} since {since:%H:%M} UTC, from focus drift or worsening seeing",
-                          "Run a focus sweep at the next break.")},
+                          Advice.SWEEP_FOCUS_AT_BREAK)},
         explains=(FWHM, TIME), is_actionable=True, group=WIDTH, role=Role.GENERAL)
     BLUR = "blur", CauseSpec(
         "Wide stars", "Stars are wider than usual or than the limit, and the measurements do not distinguish seeing from focus.",
-        {"field": Message("Wide stars: the FWHM is {growth:percent} above {reference}, from seeing or focus", ACTION_IF_WIDE),
-         "limit": Message("Wide stars, from seeing or focus", ACTION_IF_WIDE),
+        {"field": Message("Wide stars: the FWHM is {growth:percent} above {reference}, from seeing or focus", Advice.IF_WIDE),
+         "limit": Message("Wide stars, from seeing or focus", Advice.IF_WIDE),
          "lasting": Message("Wide stars, as in the last exposures: probably poor seeing"),
          "extreme": Message("Very wide stars: FWHM {fwhm:size}, from seeing or focus",
-                            "If this is not usual for the telescope, run a focus sweep.", Judgement.USABLE),
+                            Advice.IF_UNUSUAL, Judgement.USABLE),
          "region": Message("Wide, elongated or doubled stars in {extent:percent} of the field{place}",
-                           "If the next exposure is the same, check the rotator and the focus.",
+                           Advice.IF_PARTLY_WIDE,
                            explains=(ELLIPTICITY, USABLE))},
         explains=(FWHM, TIME), group=WIDTH, role=Role.GENERAL)
     ATMOSPHERE = "atmosphere", CauseSpec(
@@ -307,8 +297,7 @@ class CauseKind(StrEnum):
         "No stars", "The sky background is present, but the stars that this exposure should show are not.",
         {"empty": Message("No stars: thick cloud, or far out of focus",
                           "Look at the image: large rings mean defocus, and an even background means cloud.", BAD),
-         "cloud": Message("No stars: the cloud of the neighbouring exposures hides them",
-                          "Continue; move to a clearer field if possible.", BAD),
+         "cloud": Message("No stars: the cloud of the neighbouring exposures hides them", Advice.CHANGE_FIELD, BAD),
          "blank": Message("No stars or other sources in {time:.0f} s: probably thick cloud or a closed cover",
                           "Find out what blocks the light before anything is opened. If nothing does, check the focus and "
                           "the tracking.", BAD),
@@ -319,51 +308,50 @@ class CauseKind(StrEnum):
                                    "Take a direct image, and acquire the target again. If it is there, expose for longer.", BAD,
                              alert_group=TARGET),
          "shapeless": Message("No measurable stars: the telescope moved, or it is far out of focus",
-                              "Repeat the exposure. If it is the same, check tracking and focus.", BAD)},
+                              Advice.IF_SHAPELESS, BAD)},
         group=LIGHT, role=Role.CONSEQUENCE)
     WRONG_FIELD = "wrong_field", CauseSpec(
         "Pointing error", "The stars are not where the header's coordinates predict them.",
-        {"unknown": Message("Wrong field: the stars do not match the header's coordinates",
-                            "Check the pointing and acquire the field again.", BAD),
+        {"unknown": Message("Wrong field: the stars do not match the header's coordinates", Advice.ACQUIRE_FIELD, BAD),
          "changed": Message("Other stars than before at these coordinates: probably a pointing error",
                             "If the target is not in the field, acquire it again.", Judgement.USABLE),
          "spectrum": Message("Target lost: the brightest spectrum is fainter than the target's, and {offset:size} from its place",
-                             "Take a direct image, and acquire the target again.", BAD, role=Role.SPECIFIC,
+                             Advice.ACQUIRE_TARGET, BAD, role=Role.SPECIFIC,
                              alert_group=TARGET),
          "cut_off": Message("Misplaced target: a part of its spectrum is beyond the edge of the CCD",
-                            "Take a direct image, and acquire the target again.", BAD, role=Role.SPECIFIC,
+                            Advice.ACQUIRE_TARGET, BAD, role=Role.SPECIFIC,
                              alert_group=TARGET),
          "far": Message("Pointing error: the field is offset by {offset:size}, {fraction:percent} of its width",
-                        "Check the pointing and acquire the field again.", BAD, role=Role.SPECIFIC),
+                        Advice.ACQUIRE_FIELD, BAD, role=Role.SPECIFIC),
          "offset": Message("Pointing offset: {offset:size}, {fraction:percent} of the field's width",
                            "If the target is too close to the edge, re-centre it.", role=Role.SPECIFIC)},
         is_actionable=True, role=Role.CONSEQUENCE)
     WRONG_FILTER = "wrong_filter", CauseSpec(
         "Wrong filter", "The flux of stars does not match the filter that the header names.",
         {"bright": Message("Wrong filter or exposure time: stars are {mag:mag} brighter than the header allows",
-                           "Check which filter is in the beam.", BAD),
+                           Advice.CHECK_FILTER, BAD),
          "unchanged": Message("Wrong filter: the header says {named}, but stars and sky are exactly as in {seen}",
-                              "Check which filter is in the beam.", BAD)},
+                              Advice.CHECK_FILTER, BAD)},
         explains=(TRANSPARENCY,), is_actionable=True)
     LIGHT_MISSING = "light_missing", CauseSpec(
         "Loss of light", "Something blocks the beam, the shutter closed early, or dew scatters the light.",
         {"obstruction": Message("Stars and sky are both fainter: {mag:mag} lost to an obstruction or to cloud",
                                 "If the sky is clear, check the dome, the covers and the shutter."),
          "vignetted": Message("Dome vignetting: the header says that the dome is in the beam, and stars are {mag:mag} fainter",
-                              ACTION_CHECK_DOME),
-         "reported": Message("Dome vignetting: the header says that the dome is in the beam", ACTION_CHECK_DOME),
+                              Advice.CHECK_DOME),
+         "reported": Message("Dome vignetting: the header says that the dome is in the beam", Advice.CHECK_DOME),
          "dew": Message("Dew, frost or haze: stars have halos and are {mag:mag} fainter",
                         "Check the humidity, and have the optics inspected for dew.")},
         explains=(TRANSPARENCY, TIME), is_actionable=True, group=LIGHT)
     PATCHY_CLOUDS = "patchy_clouds", CauseSpec(
         "Patchy cloud", "The extinction varies across the field, which makes the exposure hard to calibrate.",
-        {"field": Message("Patchy cloud: {low:.1f} to {high:.1f} mag extinction", "Continue; move to a clearer field if possible."),
+        {"field": Message("Patchy cloud: {low:.1f} to {high:.1f} mag extinction", Advice.CHANGE_FIELD),
          "region": Message("Patchy cloud: it dims {extent:percent} of the field{place}")},
         explains=(TRANSPARENCY, USABLE, TIME), group=LIGHT, role=Role.GENERAL)
     CLOUDS = "clouds", CauseSpec(
         "Cloud", "Stars are fainter than under a clear sky at this airmass.",
         {"thin": Message("Thin cloud: {mag:mag} extinction"),
-         "thick": Message("Cloud: {mag:mag} extinction", "Continue; move to a clearer field if possible.")},
+         "thick": Message("Cloud: {mag:mag} extinction", Advice.CHANGE_FIELD)},
         explains=(TRANSPARENCY, TIME), group=LIGHT, role=Role.GENERAL)
     THROUGHPUT_DRIFT = "throughput_drift", CauseSpec(
         "Throughput drift", "The clear-sky zero point has declined over weeks or months, as it does when mirrors age.",
@@ -372,47 +360,45 @@ class CauseKind(StrEnum):
         is_always_reported=True)
     DARK_PART = "dark_part", CauseSpec(
         "Shadow", "Stars and sky are both fainter in one part of the field, because something is in the beam.",
-        {"edge": Message("Shadow on {extent:percent} of the field{place}: probably the dome", ACTION_CHECK_DOME),
+        {"edge": Message("Shadow on {extent:percent} of the field{place}: probably the dome", Advice.CHECK_DOME),
          "or_cloud": Message("Shadow or patchy cloud: stars are faint or missing in {extent:percent} of the field{place}",
-                             "If the next exposure is the same, check the position of the dome."),
-         "background": Message("Shadow: a part of the background has become darker",
-                               "If the next exposure is the same, check the position of the dome."),
+                             Advice.IF_DOME_SHADES),
+         "background": Message("Shadow: a part of the background has become darker", Advice.IF_DOME_SHADES),
          "centre": Message("Shadow on {extent:percent} of the field{place}: ice, dew or dirt",
-                           "If the next exposure is the same, have the window and the filter inspected.")},
+                           Advice.IF_WINDOW_SHADES)},
         explains=(TRANSPARENCY, USABLE, TIME), is_actionable=True, group=LIGHT)
     STARS_MISSING = "stars_missing", CauseSpec(
         "Missing stars", "Stars that the catalogue or an earlier exposure shows are absent, though light arrives.",
-        {"region": Message("Missing stars: {lost:percent} of the known stars are not found{place}",
-                           "If the next exposure is the same, look for frost on the camera window."),
+        {"region": Message("Missing stars: {lost:percent} of the known stars are not found{place}", Advice.IF_FROSTED),
          "field": Message("Missing stars: most stars of this field are not found, from cloud, frost or motion",
-                          "Repeat the exposure. If it is the same, look for cloud, then for frost on the window.", BAD)},
+                          Advice.IF_STARLESS, BAD)},
         explains=(USABLE, TIME), group=LIGHT, role=Role.CONSEQUENCE)
     FADED_STARS = "faded_stars", CauseSpec(
         "Faded stars", "Some stars are fainter or wider than in an earlier exposure, while the others have not changed.",
         {"some": Message("Faded stars: {n} of {total} are fainter or wider than before, from cloud, frost or motion",
-                         ACTION_IF_FADED),
-         "on_target": Message("Faded stars: stars in front of the target are fainter, wider or missing", ACTION_IF_FADED)},
+                         Advice.IF_FADED),
+         "on_target": Message("Faded stars: stars in front of the target are fainter, wider or missing", Advice.IF_FADED)},
         group=LIGHT, role=Role.CONSEQUENCE)
 
     # The sky background.
 
     TWILIGHT = "twilight", CauseSpec(
         "Twilight", "The sun is not far enough below the horizon for this exposure.",
-        {"sun": Message("Twilight: the sky is {ratio:ratio} times as bright as at night", ACTION_TWILIGHT),
-         "predicted": Message("Twilight: the sun is only {depression:.0f}° below the horizon", ACTION_TWILIGHT)},
+        {"sun": Message("Twilight: the sky is {ratio:ratio} times as bright as at night", Advice.SHORTEN_EXPOSURES),
+         "predicted": Message("Twilight: the sun is only {depression:.0f}° below the horizon", Advice.SHORTEN_EXPOSURES)},
         explains=(SKY, TIME), group=BACKGROUND)
     STRAY_LIGHT = "stray_light", CauseSpec(
         "Stray light", "Light from outside the field, such as a lamp or a reflection, falls on a part of it.",
-        {"gradient": Message("Stray light: the sky is uneven, and {ratio:ratio} times brighter than expected", ACTION_FIND_LIGHT),
-         "new": Message("Stray light on {extent:percent} of the field{place}, which earlier exposures did not show", ACTION_IF_LIGHT),
+        {"gradient": Message("Stray light: the sky is uneven, and {ratio:ratio} times brighter than expected", Advice.FIND_LIGHT),
+         "new": Message("Stray light on {extent:percent} of the field{place}, which earlier exposures did not show", Advice.IF_LIT),
          "or_target": Message("Stray light or a very large target covers {extent:percent} of the field{place}")},
         explains=(SKY, USABLE, TIME), is_actionable=True, group=BACKGROUND, role=Role.GENERAL)
     BRIGHT_SKY = "bright_sky", CauseSpec(
         "Bright sky", "The sky background is higher than the sun, the moon and earlier exposures predict.",
-        {"unexplained": Message("Bright sky: the background is {ratio:ratio} times what the sun and moon explain", ACTION_FIND_LIGHT),
-         "sudden": Message("Brighter sky: the background is {ratio:ratio} times that of this night's other exposures", ACTION_IF_LIGHT),
+        {"unexplained": Message("Bright sky: the background is {ratio:ratio} times what the sun and moon explain", Advice.FIND_LIGHT),
+         "sudden": Message("Brighter sky: the background is {ratio:ratio} times that of this night's other exposures", Advice.IF_LIT),
          "flooded": Message("Much brighter sky: the background is {ratio:ratio} times that of this night's other exposures",
-                            ACTION_IF_LIGHT, Judgement.USABLE),
+                            Advice.IF_LIT, Judgement.USABLE),
          "lit_cloud": Message("Brighter sky: the cloud is lit, and the background is {ratio:ratio} times what was expected")},
         explains=(SKY, TIME), is_actionable=True, group=BACKGROUND, role=Role.GENERAL)
     MOON = "moon", CauseSpec(
@@ -430,28 +416,27 @@ class CauseKind(StrEnum):
 
     DEAD_AMPS = "dead_amps", CauseSpec(
         "Dead amplifier", "An amplifier gives no signal.",
-        {"one": Message("Dead amplifier: {names:names}", ACTION_REPORT_AMPS),
-         "several": Message("{n} dead amplifiers: {names:names}", ACTION_REPORT_AMPS),
-         "most": Message("Dead amplifiers: more than half of the camera gives no signal", ACTION_CHECK_CAMERA)},
+        {"one": Message("Dead amplifier: {names:names}", Advice.REPORT_AMPLIFIERS),
+         "several": Message("{n} dead amplifiers: {names:names}", Advice.REPORT_AMPLIFIERS),
+         "most": Message("Dead amplifiers: more than half of the camera gives no signal", Advice.IF_CAMERA_FAILS)},
         explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     NOISY_AMPS = "noisy_amps", CauseSpec(
         "Noisy amplifier", "The read noise of an amplifier is several times its usual value.",
-        {"one": Message("Noisy amplifier: {names:names}", ACTION_REPORT_AMPS),
-         "several": Message("{n} noisy amplifiers: {names:names}", ACTION_REPORT_AMPS),
-         "most": Message("The camera's read noise is several times its usual value", ACTION_CHECK_CAMERA)},
+        {"one": Message("Noisy amplifier: {names:names}", Advice.REPORT_AMPLIFIERS),
+         "several": Message("{n} noisy amplifiers: {names:names}", Advice.REPORT_AMPLIFIERS),
+         "most": Message("The camera's read noise is several times its usual value", Advice.IF_CAMERA_FAILS)},
         explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     UNSTABLE_BIAS = "unstable_bias", CauseSpec(
         "Unstable bias", "The bias level of an amplifier jumps during the readout, which leaves steps in the image.",
-        {"one": Message("Unstable bias in amplifier {names:names}", ACTION_REPORT_AMPS),
-         "several": Message("Unstable bias in {n} amplifiers: {names:names}", ACTION_REPORT_AMPS),
-         "most": Message("The camera's bias level jumps during the readout", ACTION_CHECK_CAMERA)},
+        {"one": Message("Unstable bias in amplifier {names:names}", Advice.REPORT_AMPLIFIERS),
+         "several": Message("Unstable bias in {n} amplifiers: {names:names}", Advice.REPORT_AMPLIFIERS),
+         "most": Message("The camera's bias level jumps during the readout", Advice.IF_CAMERA_FAILS)},
         explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     EXCESS_NOISE = "excess_noise", CauseSpec(
         "Excess noise", "The pixels scatter more than the sky level and this night's other exposures explain.",
-        {"moderate": Message("Excess noise: {growth:percent} more than the sky background explains",
-                             "If it persists, check the sensor temperature."),
+        {"moderate": Message("Excess noise: {growth:percent} more than the sky background explains", Advice.IF_NOISY),
          "severe": Message("Excess noise: {ratio:ratio} times what the sky background explains",
-                           "Check the sensor temperature, and look for stripes in the image.")},
+                           Advice.CHECK_TEMPERATURE)},
         explains=(TIME,), group=CAMERA, role=Role.CONSEQUENCE)
     UNFIT_CALIB = "unfit_calib", CauseSpec(
         "Calib does not fit", "A master bias, dark or flat makes the sky negative, or adds structure to it.",

@@ -4,11 +4,14 @@ from typing import Any
 
 from pydantic import Field
 
-from payloads.verdict.causes import CauseKind, Role
+from payloads.verdict.actions import FOCUS_UNITS, Action, Advice
+from payloads.verdict.causes import CauseKind, Message, Role
 from payloads.verdict.grades import Judgement
 from rapid.documents import FrozenModel
 
 __all__ = ["Cause", "CauseKind", "Evidence"]
+
+_UNLISTED_MESSAGE = Message("")
 
 
 class Evidence(FrozenModel):
@@ -62,8 +65,37 @@ class Cause(FrozenModel):
         """Return whether an exposure can miss a requirement because of this cause."""
         if self.kind is CauseKind.SITE_LIMIT:
             return requirement == self.variant
-        message = self.kind.spec.messages.get(self.variant)
-        return requirement in self.kind.spec.explains or (message is not None and requirement in message.explains)
+        return requirement in self.kind.spec.explains or requirement in self.message.explains
+
+    @property
+    def message(self) -> Message:
+        """Its row in the table of causes; an empty one if the table has none."""
+        return self.kind.spec.messages.get(self.variant, _UNLISTED_MESSAGE)
+
+    @property
+    def action_code(self) -> str:
+        """The code of the action that its message advises."""
+        template = self.message.action
+        return template.code if isinstance(template, Advice) else f"{self.kind}.{self.variant}"
+
+    @property
+    def action(self) -> Action | None:
+        """The advice with its code and values; None without any.
+
+        It is derived from the stored fields, because earlier releases refuse a cause with a further one.
+        """
+        if not self.advice:
+            return None
+
+        code = self.action_code
+        names = self.components if code == Advice.REPORT_AMPLIFIERS.code else ()
+        focus = next((item for item in self.evidence if item.unit in FOCUS_UNITS), None)
+        if focus is None or code not in {Advice.MOVE_HEXAPOD.code, Advice.SET_FOCUSER.code}:
+            return Action(code=code, text=self.advice, names=names)
+
+        # The evidence for a move is the offset that it removes.
+        value = -float(focus.value) if code == Advice.MOVE_HEXAPOD.code else float(focus.value)
+        return Action(code=code, text=self.advice, value=value, error=focus.error, unit=focus.unit)
 
     @property
     def title(self) -> str:
@@ -73,8 +105,7 @@ class Cause(FrozenModel):
     @property
     def is_focus_sweep(self) -> bool:
         """Whether it says that the exposure is a part of a focus sweep."""
-        message = self.kind.spec.messages.get(self.variant)
-        return message is not None and message.role is Role.SWEEP
+        return self.message.role is Role.SWEEP
 
     @property
     def is_actionable(self) -> bool:

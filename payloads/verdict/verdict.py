@@ -3,7 +3,8 @@
 The field ``verdict`` of every `rapid.stores.results.models.ExposureSummary` holds one. It is None in summaries that were
 written before verdicts existed.
 
-Scripts compare ``judgement`` and the ``kind`` of the causes. The sentences are for people and may be reworded:
+Scripts compare ``judgement``, the ``kind`` of the causes, and the ``code`` and ``value`` of the ``actions``.
+The sentences are for people and may be reworded:
 
 * ``word`` is the grade with its qualifier: ``Good``, ``Good (with notes)``, ``Bad``, ``Checking (provisional)``.
 * ``reason`` names the cause of the grade and its numbers. It is empty for a normal exposure.
@@ -21,11 +22,13 @@ from typing import Any
 from pydantic import Field, model_validator
 
 from payloads.verdict import stored_form
+from payloads.verdict.actions import Action
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from rapid.documents import FrozenModel
 
 __all__ = [
+    "Action",
     "Cause",
     "CauseKind",
     "Check",
@@ -281,6 +284,19 @@ class Verdict(FrozenModel):
     def describe_further(self, cause: Cause) -> str:
         """Return the line for one of `further_causes`, with its action unless the verdict already gives that."""
         return f"Also: {capitalise(cause.text)}. {'' if cause.advice == self.advice else cause.advice}".strip()
+
+    @property
+    def actions(self) -> tuple[Action, ...]:
+        """The actions for all reported causes with their codes and values, each of them once."""
+        reported = [cause.action for cause in self.causes_to_correct]
+        if self.advice and not any(reported[:1]):  # The advice is about the header or a limit.
+            reported.insert(0, Action(code=self.main_cause or "other", text=self.advice))
+
+        actions: list[Action] = []
+        for action in reported:
+            if action and not any(map(action.repeats, actions)):
+                actions.append(action)
+        return tuple(actions)
 
     @property
     def all_advice(self) -> str:

@@ -19,7 +19,16 @@ from rapid.alerts.rules import PLACEHOLDER, AlertRule, SystemValue, sort_by_depe
 from rapid.base.text.plain_text import one_line
 from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.stores.alerts.models import MAX_READINGS, Alert, AlertCondition, Reading, Resolution, Severity
+from rapid.stores.alerts.models import (
+    MAX_READINGS,
+    Alert,
+    AlertCondition,
+    Order,
+    Reading,
+    Resolution,
+    Severity,
+    join_actions,
+)
 from rapid.stores.alerts.night_state import NightState
 from rapid.stores.results.models import Scalar
 
@@ -367,11 +376,15 @@ def _make_problem(
         sentence = f"{rule.name.replace('_', ' ').capitalize()}: {rule.quantity} {state}{exposure_phrase}."
 
     is_recovering = rule.is_clear(unresolved_readings[-1].value)
-    advice = exposure.advice if exposure and rule.formula and "{detail}" in rule.message else ""
+    advice = exposure.actions if exposure and rule.formula and "{detail}" in rule.message else ()
     if advice and exposure and not is_recovering and _is_superseded(exposure, exposures):
-        sentence = recall_advice(sentence, advice)
-        advice = ""
-    action = f"{advice} {rule.action}".strip()
+        sentence = recall_advice(sentence, join_actions(advice))
+        advice = ()
+
+    orders = [Order(**dict(advised)) for advised in advice]
+    if rule.action:
+        orders.append(Order(code=rule.name, text=rule.action))
+    action = join_actions(orders)
 
     problem = AlertCondition(
         key=rule.make_key(subject),
@@ -385,6 +398,7 @@ def _make_problem(
         limits=rule.limits,
         readings=tuple(readings),
         action=action,
+        orders=orders,
         last_met_at=newest.at if rule.episode_gap_s else None,
         is_recovering=is_recovering,
     )

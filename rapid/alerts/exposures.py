@@ -8,7 +8,7 @@ from typing import Any
 
 from payloads.measured import as_finite_float
 from payloads.night.sun import NAUTICAL_TWILIGHT_DEG, sun_altitude_deg
-from payloads.verdict.verdict import Judgement
+from payloads.verdict.verdict import Action, Judgement
 from rapid.alerts.blind_spots import GRADE, find_blind_spots
 from rapid.alerts.cause_groups import find_group, find_main_group, names_dead_amps
 from rapid.alerts.rhythm import MIN_PAUSE_S, RHYTHM_WINDOW, AnnouncedVisit, Beat, find_cadence_s, find_overdue_time
@@ -50,7 +50,7 @@ class AlertExposure:
         The head's record of its arrival, if there is one.
     is_master
         Whether these are the values of a master calib that was built from this exposure and those before it.
-    verdict_text, advice
+    verdict_text, actions
         Its verdict without the actions, and those actions.
     merge_priority
         Whether it has a verdict, and its number of detectors. If several pipelines report the same metric, the value
@@ -77,7 +77,7 @@ class AlertExposure:
     merge_priority: tuple[bool, int]
     values: dict[str, Any] = field(repr=False)
     stamp: ArrivalStamp | None = None
-    advice: str = ""
+    actions: tuple[Action, ...] = ()
     is_current: bool = True
     is_provisional: bool = False
     cause_group: str | None = ""
@@ -116,7 +116,7 @@ class AlertExposure:
             stamp=stamp,
             summarised_at=summarised_at,
             verdict_text=verdict.description if verdict else "",
-            advice=verdict.all_advice if verdict else "",
+            actions=_list_actions(summary),
             merge_priority=(verdict is not None, summary.n_expected),
             values={**summary.info, **summary.metrics, "verdict": grade},
             is_provisional=is_provisional,
@@ -184,6 +184,14 @@ class AlertExposure:
             alert.begun_at <= span_end and span_start <= (alert.resolved_at or datetime.now(UTC))
             for span_start, span_end in time_spans
         )
+
+
+def _list_actions(summary: ExposureSummary) -> tuple[Action, ...]:
+    """Return the actions of a summary's verdict. That of a verification depends on the test that has failed."""
+    actions = summary.verdict.actions if summary.verdict else ()
+    if test := summary.metrics.get("verify_cause"):
+        return tuple(action.model_copy(update={"names": (test,)}) for action in actions)
+    return actions
 
 
 def has_no_results(summary: ExposureSummary) -> bool:
@@ -292,13 +300,13 @@ class RecentExposures:
         last = self.tonight[index]
         failed_types = {other.image_type for other in self.tonight if other.values["verdict"] == Judgement.BAD}
 
-        advice = master.advice
+        actions = master.actions
         if is_rejected and master.image_type not in failed_types:
             values: dict[str, Any] = {"verdict": Judgement.BAD.value}
             text = f"The master of its sequence was rejected. {master.verdict_text}"
         elif n_unconfirmed and last.values["verdict"] == Judgement.BAD:
             values = {}
-            advice = last.advice
+            actions = last.actions
             text = f"{last.verdict_text.removesuffix(UNCONFIRMED_NOTE)}{UNCONFIRMED_NOTE}"
         elif n_unconfirmed and not is_rejected:
             values = {"n_unconfirmed_calibs": n_unconfirmed}
@@ -307,7 +315,7 @@ class RecentExposures:
             return
         priority = True, last.merge_priority[1] + 1
         self.tonight[index] = replace(
-            last, values=last.values | values, verdict_text=text, advice=advice, merge_priority=priority
+            last, values=last.values | values, verdict_text=text, actions=actions, merge_priority=priority
         )
 
     def count_blind_exposures(self, now: datetime, *, of_grade: bool) -> Reading:

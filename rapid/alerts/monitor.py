@@ -11,6 +11,7 @@ from rapid.alerts.clock_error import ClockError
 from rapid.alerts.decide import RuleEngine
 from rapid.alerts.expected_faults import ReportedAmplifiers, drop_converging_alignments
 from rapid.alerts.exposures import AlertExposure, RecentExposures
+from rapid.alerts.orders import note_carried_out
 from rapid.alerts.rhythm import AnnouncedVisit
 from rapid.alerts.rules import AlertRule, SystemValue
 from rapid.definitions.camera.models import Camera
@@ -47,6 +48,7 @@ class AlertMonitor:
         self._amps = DeadAmplifiers(camera)
         self._reported_amps = ReportedAmplifiers()
         self._pixel_arcsec = camera.pixel_scale_arcsec
+        self._focuser_unit_mm = camera.headers.focus.unit_mm if camera.headers.focus else 1.0
         self._clock_error = ClockError()
         self._dead_amp_rule_names = {rule.name for rule in rules if rule.system is SystemValue.N_NEW_DEAD_AMPS}
         self._interrupted_at: datetime | None = None
@@ -137,9 +139,11 @@ class AlertMonitor:
     def decide(self, now: datetime) -> list[AlertCondition]:
         """Return the present problems."""
         self.engine.set_system_value(SystemValue.CLOCK_ERROR_MINUTES, {"": self._clock_error.read(now)})
-        return [
-            problem.model_copy(update={"components": self._amps.list_names(problem.exposure_id)})
-            if problem.rule in self._dead_amp_rule_names
-            else problem
-            for problem in self.engine.decide(now)
-        ]
+        return list(map(self._complete, self.engine.decide(now)))
+
+    def _complete(self, problem: AlertCondition) -> AlertCondition:
+        """Return a problem with the facts that no rule has: its amplifiers, and what has become of earlier orders."""
+        if problem.rule in self._dead_amp_rule_names:
+            return problem.model_copy(update={"components": self._amps.list_names(problem.exposure_id)})
+        orders = (note_carried_out(order, self.recent.tonight, self._focuser_unit_mm) for order in problem.orders)
+        return problem.model_copy(update={"orders": tuple(orders)})

@@ -69,7 +69,7 @@ def _describe_alert(alert: Alert) -> str:
     period = f"{alert.begun_at:%m-%d %H:%M} " + (f"to {alert.resolved_at:%H:%M}" if alert.resolved_at else "firing  ")
     notes = f" (acknowledged by {alert.acknowledged_by})" if alert.acknowledged_by else ""
     notes += f" (silenced by {alert.silence.by}: {alert.silence.reason})" if alert.silence else ""
-    return f"{alert.id:5}  {period}  {alert.problem.severity:8}  {one_line(alert.problem.text + notes)}"
+    return f"{alert.id:5}  {period}  {alert.problem.severity:8}  {one_line(alert.as_shown().problem.text + notes)}"
 
 
 @alerts_app.command("acknowledge")

@@ -30,7 +30,7 @@ def _read_alerts(results_url: str, camera: str) -> list[str] | None:
         alerts = AlertStore(results.engine).list_firing(camera, now=datetime.now(UTC))
     return [
         one_line(
-            f"alert {alert.id} ({alert.problem.severity.value}): {alert.problem.text}"
+            f"alert {alert.id} ({alert.problem.severity.value}): {alert.as_shown().problem.text}"
             + (f" (acknowledged by {alert.acknowledged_by})" if alert.acknowledged_by else "")
             + (" (recovering)" if alert.problem.is_recovering else "")
             + (" (silenced)" if alert.silence else "")

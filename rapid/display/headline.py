@@ -15,6 +15,7 @@ from pydantic import Field, model_validator
 from payloads.measured import as_finite_float
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import (
+    Action,
     Check,
     Judgement,
     LimitedQuantity,
@@ -76,6 +77,7 @@ class Headline(FrozenModel):
     qualifier: str = Field(default="", description='The rest of `word`, without parentheses: "with notes".')
     reason: str = Field(default="", description="One sentence with the reason; empty for a good exposure.")
     advice: str = Field(default="", description="The advised action in one sentence; empty if there is none.")
+    actions: tuple[Action, ...] = Field(default=(), description="All actions of the verdict, with codes and values.")
     cause: str | None = Field(default=None, description="Kind of the main cause, as in the verdict; null without one.")
     cause_title: str = Field(default="", description="Title of the main cause; empty without one.")
     since: datetime | None = Field(
@@ -223,6 +225,7 @@ def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Seque
         qualifier=verdict.qualifier,
         reason=capitalise(verdict.reason),
         advice=verdict.advice,
+        actions=verdict.actions,
         further_advice=[cause.advice for cause in verdict.further_causes if cause.advice],
         cause=verdict.main_cause,
         cause_title=verdict.main_cause_title,

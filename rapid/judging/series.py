@@ -1,13 +1,16 @@
 """Judge the exposures of a series in their order. The gather, hindsight, `rapid judge` and `rapid import` all do it here."""
 
-from collections.abc import Callable
+from collections import deque
+from collections.abc import Callable, Iterable, Iterator
 from datetime import datetime
 
 import sqlalchemy as sa
 
+from payloads.verdict.actions import N_REMEMBERED
 from payloads.verdict.decide import add_cause_start_time, drop_late_warnings, list_warnings
 from payloads.verdict.features.models import Features
 from payloads.verdict.judge import judge, judge_features
+from payloads.verdict.recurrence import decide_conditional_actions
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.models import Camera
@@ -19,14 +22,14 @@ from rapid.stores.results.store import ResultsStore
 
 
 class SeriesJudge:
-    """Compares each exposure with the history in its ``store``, and with the verdict before it.
+    """Compares each exposure with the history in its ``store``, and with the verdicts before it.
 
     Parameters
     ----------
     with_hindsight
         Whether the history includes the later exposures of the night.
-    read_previous
-        Returns the stored summary before the first exposure. It is called only if that exposure is not Good.
+    read_stored
+        Yields the stored summaries before the first exposure, newest first. They are read only if they are needed.
     """
 
     def __init__(
@@ -35,13 +38,13 @@ class SeriesJudge:
         requirements: Requirements,
         *,
         with_hindsight: bool = False,
-        read_previous: Callable[[], ExposureSummary | None] = lambda: None,
+        read_stored: Callable[[], Iterable[ExposureSummary]] = tuple,
     ) -> None:
         self.store = FeatureStore(engine, requirements)
         self._results = ResultsStore(engine)
         self._limited_metrics = {entry.require for entry in requirements.requirements if entry.is_on_metric}
-        self._requirements, self._with_hindsight, self._read_previous = requirements, with_hindsight, read_previous
-        self._previous: tuple[Verdict | None, datetime | None] | None = None
+        self._requirements, self._with_hindsight, self._read_stored = requirements, with_hindsight, read_stored
+        self._judged: deque[tuple[Verdict | None, datetime | None]] = deque(maxlen=N_REMEMBERED)
 
     def judge(
         self, summary: ExposureSummary, features: Features, unit_factors: tuple[float, float] | None = None
@@ -64,9 +67,18 @@ class SeriesJudge:
         return self._follow(judge(summary, camera, requirements=self._requirements), tai_to_utc(summary.metadata.begin))
 
     def _follow(self, verdict: Verdict | None, begin: datetime | None) -> Verdict | None:
-        if verdict is not None and verdict.judgement.is_miss:
-            if self._previous is None and (stored := self._read_previous()) is not None:
-                self._previous = stored.verdict, tai_to_utc(stored.metadata.begin)
-            verdict = add_cause_start_time(verdict, begin, *self._previous or (None, None))
-        self._previous = verdict, begin
+        if verdict is not None:
+            verdict = decide_conditional_actions(verdict, self._read_earlier_verdicts)
+            if verdict.judgement.is_miss:
+                verdict = add_cause_start_time(verdict, begin, *next(self._read_earlier(), (None, None)))
+        self._judged.appendleft((verdict, begin))
         return verdict
+
+    def _read_earlier(self) -> Iterator[tuple[Verdict | None, datetime | None]]:
+        """Yield the verdicts on the last exposures with their starts, newest first."""
+        yield from self._judged
+        for summary in self._read_stored():
+            yield summary.verdict, tai_to_utc(summary.metadata.begin)
+
+    def _read_earlier_verdicts(self) -> Iterator[Verdict]:
+        return (verdict for verdict, _ in self._read_earlier() if verdict)

@@ -92,7 +92,7 @@ def judge_summary(
     series = SeriesJudge(
         results.engine,
         loaded_requirements,
-        read_previous=lambda: next(_read_earlier_summaries(summary, store, results), None),
+        read_stored=lambda: _read_earlier_summaries(summary, store, results),
     )
     store = series.store
     if not is_judged_by_features(summary, camera):

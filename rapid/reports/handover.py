@@ -3,6 +3,7 @@
 from collections.abc import Callable, Sequence
 from datetime import datetime, timedelta
 from itertools import groupby
+from operator import attrgetter
 from statistics import median
 
 from pydantic import Field
@@ -10,10 +11,11 @@ from pydantic import Field
 from payloads.measured import as_finite_float
 from payloads.night.exposures import begin_utc, measured_transparency
 from payloads.night.models import ReportModel
+from payloads.verdict.grades import Judgement
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.simulated_clock import ClockReading, list_clock_readings, to_night_time
-from rapid.stores.alerts.models import Alert
+from rapid.stores.alerts.models import Alert, Resolution, Severity
 from rapid.stores.alerts.store import start_of_observing_day
 from rapid.stores.exclusions.models import Exclusion
 from rapid.stores.exclusions.store import ExclusionStore
@@ -50,6 +52,9 @@ class Handover(ReportModel):
     n_detectors: int = Field(default=0, description="Number of CCDs of the camera.")
     n_imported: int = Field(default=0, description="Number of the exposures that were imported without pixels.")
     open_alerts: list[Alert] = Field(default_factory=list)
+    unsolved_alerts: list[Alert] = Field(
+        default_factory=list, description="Alerts that have closed only because observing has stopped."
+    )
     exclusions: list[Exclusion] = Field(
         default_factory=list, description="The exclusions that applied during the night."
     )
@@ -133,6 +138,7 @@ def make_handover(
         n_detectors=len(camera.detectors),
         n_imported=sum(summary.imported_from is not None for summary in exposures),
         open_alerts=[alert.as_shown() for alert in alerts if alert.is_open],
+        unsolved_alerts=_list_unsolved(alerts, exposures),
         clock_readings=list_clock_readings(summary.info for summary in exposures),
         exclusions=list(exclusions),
         patterns=_list_pattern_periods(exposures),
@@ -152,6 +158,28 @@ def make_handover(
             if entry.text and entry.is_active
         ],
     )
+
+
+def _list_unsolved(alerts: Sequence[Alert], exposures: Sequence[ExposureSummary]) -> list[Alert]:
+    """Return the alerts that a pause or the end of the night has closed, unless a Good exposure has followed."""
+    last_by_key = {alert.problem.key: alert for alert in sorted(alerts, key=attrgetter("id"))}
+
+    # For each exposure of the sky since the last Good one, the problem may still exist.
+    since_good = set()
+    for summary in reversed(exposures):
+        if not summary.is_sky or summary.verdict is None:
+            continue
+        if summary.verdict.judgement is Judgement.GOOD:
+            break
+        since_good.add(summary.exposure)
+
+    return [
+        alert
+        for alert in last_by_key.values()
+        if alert.resolution in {Resolution.NOT_OBSERVING, Resolution.EXPIRED}
+        and alert.problem.severity is not Severity.NONE
+        and alert.problem.exposure_id in since_good
+    ]
 
 
 def _measurements(

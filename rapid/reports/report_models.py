@@ -126,6 +126,7 @@ class NightReport(NightDigest):
         warnings = [f"Still firing: {alert.problem.text}" for alert in firing[:MAX_ALERTS_NAMED]]
         if len(firing) > MAX_ALERTS_NAMED:
             warnings.append(f"In all, {len(firing)} alerts are firing.")
+        warnings += [f"Unsolved: {alert.problem.text}" for alert in self.handover.unsolved_alerts[:MAX_ALERTS_NAMED]]
         rejected = (
             calib for calib in self.calibrations if calib.status == "rejected" and calib.outcome not in {"pass", "warn"}
         )

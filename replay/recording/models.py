@@ -214,7 +214,7 @@ class RecordedVerdict(FrozenModel):
         """Return the recorded form of a verdict."""
         advice = ""
         if verdict.advice:
-            advising = (_name_cause(cause) for cause in verdict.causes if cause.advice == verdict.advice)
+            advising = (_name_cause(cause) for cause in verdict.causes_to_correct[:1] if cause.advice)
             advice = next(advising, "other")
         shown = [cause for cause in verdict.causes if cause.is_significant or cause.text in verdict.reason]
         return cls(

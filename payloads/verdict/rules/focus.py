@@ -4,6 +4,7 @@ import math
 from dataclasses import replace
 
 from payloads.focus.advice import MIN_WRONG_MOVE_GROWTH, FocusAction
+from payloads.focus.points import FocuserUnit
 from payloads.focus.sweep import MIN_SWEEP_POINTS
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
@@ -123,7 +124,7 @@ def _find_wrong_position(signals: Signals, rings: Finding | None) -> Finding | N
         "expected": expected,
         "current": unit.format(advice.current_position),
     }
-    evidence = Evidence(what="Best position of the focuser", value=expected)
+    evidence = _describe_position(unit, advice.position, advice.error)
     if rings is not None:
         return rings.as_variant("focuser_rings", evidence, **values)
     if (ratio := advice.growth) is None or not (advice.is_after_wrong_move or ratio >= MIN_WRONG_MOVE_GROWTH):
@@ -131,6 +132,12 @@ def _find_wrong_position(signals: Signals, rings: Finding | None) -> Finding | N
     variant = "focuser" if advice.is_after_wrong_move else "expected"
     finding = describe_blur(variant, 1.0 - 1.0 / ratio**2, make_evidence("FWHM relative to that in focus", ratio))
     return finding.as_variant(variant, evidence, growth=ratio - 1.0, **values)
+
+
+def _describe_position(unit: FocuserUnit, position: float, error: float | None) -> Evidence:
+    """Return the best position as evidence, from which the action takes its value."""
+    error = error and unit.round_error(error)
+    return Evidence(what="Best position of the focuser", value=unit.round(position), error=error, unit=unit.name)
 
 
 @rule(CauseKind.DELIBERATE_DEFOCUS)
@@ -142,13 +149,15 @@ def find_deliberate_defocus(signals: Signals) -> Finding | None:
     unit, best = signals.focus.unit, sweep.best
     point = next(point for point in sweep.points if point.exposure_id == signals.features.exposure_id)
     values = {"current": unit.format(point.position), "side": sweep.open_side, "result": "no best focus yet"}
+    evidence = [make_evidence("Exposures in the sweep", len(sweep.points), digits=0)]
     if best is not None:
+        evidence.append(_describe_position(unit, best.best_focus_mm, best.total_error_mm))
         values["result"] = f"best focus is at {unit.format(best.best_focus_mm, best.total_error_mm)}"
         values["position"] = unit.format(best.best_focus_mm)
     is_last = point is sweep.points[-1] and not signals.setup.is_sweep_unfinished
     has_action = is_last and len(sweep.points) >= MIN_SWEEP_POINTS
     variant = "sweep" if not has_action else "sweep_open" if best is None else "sweep_best"
-    return Finding(variant, [make_evidence("Exposures in the sweep", len(sweep.points), digits=0)], values)
+    return Finding(variant, evidence, values)
 
 
 @rule(CauseKind.FOCUS_DRIFT)

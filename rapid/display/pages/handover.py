@@ -31,13 +31,14 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
         def read_handover() -> Handover:
             main_pipeline_summaries, now = select_main_pipeline_summaries(summaries), datetime.now(UTC)
             alert_store, is_current_night = AlertStore(engine), day_obs == reader.night.day_obs
+            alerts = alert_store.of_night(camera, day_obs)
+            if is_current_night:  # An alert of an earlier night may still be firing.
+                alerts = [*alert_store.list_firing(camera.name, now=now), *(one for one in alerts if not one.is_open)]
             return make_handover(
                 camera,
                 main_pipeline_summaries,
                 summaries,
-                alerts=alert_store.list_firing(camera.name, now=now)
-                if is_current_night
-                else alert_store.of_night(camera, day_obs),
+                alerts=alerts,
                 exclusions=read_exclusions(ExclusionStore(engine), camera, day_obs, main_pipeline_summaries, now=now),
                 entries=NightLog(engine).entries(camera.name, day_obs=day_obs),
             )

@@ -83,7 +83,7 @@ class AlertMessageComposer:
 
         ``sent`` is the receiver's last state; see `rapid.publish.alerts.decide`.
         """
-        condition, status = alert.problem, notification.status
+        condition, status = alert.as_shown().problem, notification.status
         summary = self._read_summary_with_mosaic(alert)
         verdict = summary.verdict if summary and condition.quantity == "verdict" else None
         cause, action = condition.split_text()

@@ -1,12 +1,13 @@
 """Problems, and the alerts that they raise."""
 
+from collections.abc import Sequence
 from datetime import datetime
 from enum import StrEnum
 from typing import Any
 
 from pydantic import Field
 
-from payloads.verdict.verdict import recall_advice
+from payloads.verdict.verdict import Action, recall_advice
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 
@@ -67,6 +68,18 @@ class Reading(FrozenModel):
     detail: str = Field(default="", description="A description, such as the verdict on the exposure.")
 
 
+class Order(Action):
+    """An action that an alert asks for."""
+
+    carried_out_in: int = Field(
+        default=0, description="The newest exposure that shows an earlier order of this code carried out; 0 for none."
+    )
+
+    def is_covered_by(self, acknowledged: "Order") -> bool:
+        """Return whether it only repeats an acknowledged order that nobody has carried out since."""
+        return self.repeats(acknowledged) and self.carried_out_in in {0, acknowledged.carried_out_in}
+
+
 class AlertCondition(FrozenModel):
     """A problem that a rule currently detects.
 
@@ -88,6 +101,7 @@ class AlertCondition(FrozenModel):
     action: str = Field(
         default="", description="The end of the text that says what to do; empty once that is outdated."
     )
+    orders: tuple[Order, ...] = Field(default=(), description="The parts of `action`, with their codes and values.")
     components: tuple[str, ...] = Field(default=(), description="The amplifiers that it is about.")
     last_met_at: datetime | None = Field(default=None, description="UTC; the newest reading that met the condition.")
     is_provisional: bool = Field(default=False, description="Whether it rests on a provisional verdict.")
@@ -110,7 +124,23 @@ class AlertCondition(FrozenModel):
 
     def as_history(self) -> "AlertCondition":
         """Return the problem with its action in the past tense, so that nobody carries it out twice."""
-        return self.model_copy(update={"text": recall_advice(*self.split_text()), "action": ""})
+        return self.model_copy(update={"text": recall_advice(*self.split_text()), "action": "", "orders": ()})
+
+    def without_orders(self, past: Sequence[Order]) -> "AlertCondition":
+        """Return the problem with some of its orders in the past tense."""
+        due = tuple(order for order in self.orders if order not in past)
+        if not due:
+            return self.as_history()
+
+        cause, _ = self.split_text()
+        action = join_actions(due)
+        text = f"{recall_advice(cause, join_actions(past))} Action: {action}"
+        return self.model_copy(update={"text": text, "action": action, "orders": due})
+
+
+def join_actions(actions: Sequence[Action]) -> str:
+    """Return the sentences of some actions as one text."""
+    return " ".join(action.text for action in actions)
 
 
 class Silence(FrozenModel):
@@ -150,6 +180,9 @@ class Alert(FrozenModel):
     seen_by: str = Field(default="", description="Name of the first person who has acknowledged it.")
     seen_at: datetime | None = Field(default=None, description="When it was acknowledged, UTC.")
     acknowledged_action: str = Field(default="", description="The action that it gave when it was acknowledged.")
+    acknowledged_orders: tuple[Order, ...] = Field(
+        default=(), description="The acknowledged orders, with their last values."
+    )
     resolution: Resolution | None = Field(default=None, description="Why it has stopped firing.")
     reopened_at: datetime | None = Field(default=None, description="UTC; when it fired again in the same episode.")
     raised_at: datetime | None = Field(default=None, description="UTC; when its severity last rose.")
@@ -182,7 +215,10 @@ class Alert(FrozenModel):
         return "trigger" if self.is_open else "resolve"
 
     def continued(self, problem: AlertCondition, *, now: datetime) -> "Alert":
-        """Return the alert updated with the current problem. It keeps its highest severity; a higher one notifies again."""
+        """Return the alert updated with the current problem. It keeps its highest severity; a higher one notifies again.
+
+        The acknowledged orders stay so even then, because somebody may be carrying them out.
+        """
         changes: dict[str, Any] = {"first_key": self.problem.key} if problem.key != self.problem.key else {}
         if problem.severity.rank > self.problem.severity.rank:
             changes |= {"seen_by": "", "seen_at": None, "acknowledged_action": "", "raised_at": now}
@@ -195,16 +231,25 @@ class Alert(FrozenModel):
         return self.model_copy(update={"trouble": self.problem.as_history()})
 
     def as_shown(self) -> "Alert":
-        """Return the alert for a reader. An action that somebody has acknowledged is history, but a later one is not."""
-        _, action = self.problem.split_text()
-        return self.as_history() if action and action == self.acknowledged_action else self
+        """Return the alert for a reader. An order that somebody has acknowledged is history, but a new one is not."""
+        if not self.acknowledged_orders:  # Version 0.7.0 stores only the sentence.
+            _, action = self.problem.split_text()
+            return self.as_history() if action and action == self.acknowledged_action else self
+
+        past = [order for order in self.problem.orders if any(map(order.is_covered_by, self.acknowledged_orders))]
+        return self.model_copy(update={"trouble": self.problem.without_orders(past)}) if past else self
 
     def acknowledged(self, *, by: str, now: datetime) -> "Alert":
-        """Return the alert acknowledged with its present action. A later acknowledgement does not replace the first."""
-        if self.acknowledged_by:
-            return self
+        """Return the alert acknowledged with its present orders. It keeps the name and time of the first person."""
         _, action = self.problem.split_text()
-        return self.model_copy(update={"seen_by": by, "seen_at": now, "acknowledged_action": action})
+        newest = {(order.code, order.names): order for order in (*self.acknowledged_orders, *self.problem.orders)}
+        changes = {
+            "seen_by": self.seen_by or by,
+            "seen_at": self.seen_at or now,
+            "acknowledged_action": action or self.acknowledged_action,
+            "acknowledged_orders": tuple(newest.values()),
+        }
+        return self.model_copy(update=changes)
 
     def with_analysis(self, request_id: str) -> "Alert":
         """Return the alert with the request for its analysis, unless it has one."""
@@ -219,6 +264,7 @@ class Alert(FrozenModel):
             "reopened_at": now,
             "raised_at": now,
             "acknowledged_action": "",
+            "acknowledged_orders": (),
         }
         return self.continued(problem, now=now).model_copy(update=changes)
 

@@ -31,8 +31,23 @@ MAX_LISTED_ALERTS = 2000
 FIRST_USE_ALERT_ID = 0
 """A placeholder alert id in the table of deliveries. Its row has the time at which a destination was first used."""
 
-ALERT_DETAIL_FIELDS = ("resolution", "reopened_at", "raised_at", "first_key", "acknowledged_action")
-PROBLEM_DETAIL_FIELDS = ("action", "components", "last_met_at", "is_provisional", "is_recovering", "is_relapse")
+ALERT_DETAIL_FIELDS = (
+    "resolution",
+    "reopened_at",
+    "raised_at",
+    "first_key",
+    "acknowledged_action",
+    "acknowledged_orders",
+)
+PROBLEM_DETAIL_FIELDS = (
+    "action",
+    "orders",
+    "components",
+    "last_met_at",
+    "is_provisional",
+    "is_recovering",
+    "is_relapse",
+)
 """Fields that are stored in the column ``details``, because earlier releases refuse a document that has them."""
 
 _ALERT, _DELIVERY = alerts.c, alert_delivery.c

@@ -14,6 +14,7 @@ import { formatMinute, toNightTime } from "./simulated_clock.js";
  * @property {string} rule
  * @property {string} severity
  * @property {string} text
+ * @property {string} action
  * @property {number | null} exposure_id
  * @property {number[]} exposures
  * @property {string} quantity

@@ -50,7 +50,7 @@ export function makeAlertButtons(alert) {
   return el(
     "span",
     { class: "alert-buttons" },
-    alert.seen_by ? "" : makeChangeButton("Acknowledge", "POST", `/api/alerts/${alert.id}/acknowledge`),
+    alert.seen_by && !alert.trouble.action ? "" : makeChangeButton("Acknowledge", "POST", `/api/alerts/${alert.id}/acknowledge`),
     alert.silence ? "" : el("button", { type: "button", onclick: () => askToSilence(alert) }, "Silence…"),
   );
 }

@@ -1,0 +1,51 @@
+"""Decide the actions that wait for the next exposures, once these have shown the fault again. Pure functions."""
+
+from collections.abc import Callable, Iterable
+from itertools import islice
+
+from payloads.verdict.actions import DECISIONS, REPEATED_SUFFIX, Advice
+from payloads.verdict.grades import Judgement
+from payloads.verdict.models import Cause
+from payloads.verdict.verdict import Verdict
+
+ReadEarlier = Callable[[], Iterable[Verdict]]
+"""Yields the verdicts before an exposure, newest first."""
+
+
+def decide_conditional_actions(verdict: Verdict, read_earlier: ReadEarlier) -> Verdict:
+    """Return a verdict in which no action waits for a condition that the earlier exposures have met.
+
+    Such an action becomes an order. If the exposure is Good in spite of the lasting fault, it is dropped instead.
+    """
+    recurring = [cause for cause in verdict.causes_to_correct if _is_condition_met(cause, read_earlier)]
+    if not recurring:
+        return verdict
+
+    causes = tuple(_decide(cause, verdict.judgement) if cause in recurring else cause for cause in verdict.causes)
+    decided = verdict.model_copy(update={"causes": causes})
+    return decided.model_copy(update={"advice": decided.causes_to_correct[0].advice})
+
+
+def _is_condition_met(cause: Cause, read_earlier: ReadEarlier) -> bool:
+    decision = DECISIONS.get(cause.message.action)
+    if decision is None or not cause.advice:  # A provisional verdict has no advice.
+        return False
+
+    earlier = islice(read_earlier(), decision.n_earlier)
+    return sum(_calls_for(verdict, decision.advice) for verdict in earlier) >= decision.n_needed
+
+
+def _calls_for(verdict: Verdict, advice: Advice) -> bool:
+    """Return whether a verdict reports a cause that leads to an action, at once or if it lasts."""
+    for cause in verdict.causes_to_correct:
+        decision = DECISIONS.get(cause.message.action)
+        if cause.action_code == advice.code or (decision and decision.advice is advice):
+            return True
+    return False
+
+
+def _decide(cause: Cause, judgement: Judgement) -> Cause:
+    if judgement is Judgement.GOOD:
+        return cause.model_copy(update={"advice": ""})
+    advice = DECISIONS[cause.message.action].advice
+    return cause.model_copy(update={"variant": f"{cause.variant}{REPEATED_SUFFIX}", "advice": advice.value})
