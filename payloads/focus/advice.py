@@ -116,7 +116,11 @@ class _Follower:
         self.histories: dict[str, _FilterHistory] = {}
         self.mismatch = 1.0
         """The size of the newest measured stars, relative to that on the curve of the sweeps."""
+        self._temperature_c: float | None = None
+        """The last temperature that was measured. It stands in while the sensor fails."""
         for point in night.points:
+            if point.temperature_c is not None:
+                self._temperature_c = point.temperature_c
             if (sweep := night.sweep_by_exposure.get(point.exposure_id)) is None:
                 self._add_exposure(_without_elongation(point))
             elif point is sweep.points[-1]:
@@ -124,6 +128,8 @@ class _Follower:
 
     def predict(self, physical_filter: str, temperature_c: float | None) -> _Prediction | None:
         """Return best focus from the newest reference that can be converted to a filter; None without one."""
+        if temperature_c is None:
+            temperature_c = self._temperature_c
         for reference in sorted(self._references.values(), key=lambda item: item.point.exposure_id, reverse=True):
             known, slope = reference.point, self._model.slope
             if (offset := self._model.find_offset(known.physical_filter, physical_filter)) is None:

@@ -1,14 +1,22 @@
 """Compare several exposures, to find the best focus of a sweep or the focus offset of an intra/extra pair."""
 
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import pairwise
+from operator import attrgetter
+from typing import cast
 
 from payloads.focus.defocus import focus_offset_um
 from payloads.focus.pairs import DEFOCUS_PER_FOCUSZ, FocusSide, focus_side
-from payloads.focus.points import FocuserUnit
+from payloads.focus.points import FocuserUnit, FocusPoint
+from payloads.focus.recognition import Sweep, find_sweeps
 from payloads.focus.sweep import ASSUMED_SCATTER, MIN_SWEEP_POINTS, FocusFit, fit_focus_sweep
 from payloads.measured import MeasuredExposure, Metric, as_finite_float
+from payloads.verdict.features.inputs import SummaryLike
+from payloads.verdict.features.setup import read_setup
+from payloads.verdict.focus_points import MAX_COMPENSATION_MM
 from rapid.definitions.camera.headers import FocusKey
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.store import load_camera
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import PayloadError
 
@@ -37,6 +45,33 @@ def measure_pair_defocus_mm(summary: MeasuredExposure, partner: MeasuredExposure
     return abs((own_mm - partner_mm) * DEFOCUS_PER_FOCUSZ.get(summary.camera, 1.0)) / 2.0
 
 
+def split_into_sweeps(summaries: Iterable[MeasuredExposure], camera: Camera) -> list[Sweep]:
+    """Return the sweeps among exposures that a header or a request declares to be taken for focusing, oldest first."""
+    points: list[FocusPoint] = []
+    previous = None
+    field = 0
+    for summary in summaries:
+        setup = read_setup(cast("SummaryLike", summary), camera)
+        if setup.focus_position_mm is None:
+            continue
+        field += previous is not None and not setup.has_same_pointing(previous)
+        previous = setup
+        points.append(
+            FocusPoint(
+                exposure_id=summary.exposure,
+                position=setup.focus_position_mm,
+                fwhm=as_finite_float(summary.metrics.get("psf_fwhm_arcsec_median")),
+                begin=setup.begin,
+                physical_filter=setup.physical_filter,
+                readout_mode=setup.readout_mode,
+                field=field,
+                is_labelled=True,
+                group=setup.sweep_group,
+            )
+        )
+    return find_sweeps(points)
+
+
 class SweepPoints(NoExtraFieldsModel):
     """The points of a sweep's fit, stored so that the plot shows the same ones even after further exposures."""
 
@@ -45,16 +80,19 @@ class SweepPoints(NoExtraFieldsModel):
     fwhm_arcsec: list[float]
 
     @classmethod
-    def from_summaries(cls, summaries: Iterable[MeasuredExposure]) -> "SweepPoints":
-        """Return the points of all exposures that have both a focus position and a FWHM."""
-        points = cls(exposures=[], z_mm=[], fwhm_arcsec=[])
-        for summary in summaries:
-            z, fwhm = focus_position_mm(summary), as_finite_float(summary.metrics.get("psf_fwhm_arcsec_median"))
-            if z is not None and fwhm is not None:
-                points.exposures.append(summary.exposure)
-                points.z_mm.append(z)
-                points.fwhm_arcsec.append(fwhm)
-        return points
+    def from_sweep(cls, sweep: Sweep, camera: Camera) -> "SweepPoints":
+        """Return the points of a sweep's curve; raises `PayloadError` if a hexapod has not moved along the optical axis."""
+        positions = [point.position for point in sweep.points]
+        has_moved = any(abs(second - first) >= MAX_COMPENSATION_MM for first, second in pairwise(positions))
+        if camera.has_hexapod and len(positions) >= MIN_SWEEP_POINTS and not has_moved:
+            raise PayloadError("the focus (FOCUSZ) has hardly moved, and a sweep of another axis cannot be fitted")
+
+        points = sweep.fitted_points
+        return cls(
+            exposures=[point.exposure_id for point in points],
+            z_mm=[point.position for point in points],
+            fwhm_arcsec=[point.size for point in points],
+        )
 
     def fit(self) -> FocusFit:
         """Fit a curve to the points; raises `PayloadError` or `ValueError` if that is impossible."""
@@ -105,7 +143,7 @@ def convert_to_focuser_unit(metrics: Mapping[str, Metric], focuser: FocusKey | N
 
 
 def fit_sweep(summaries: Sequence[MeasuredExposure]) -> dict[str, Metric]:
-    """Return best focus of a sweep with its error.
+    """Return best focus of a sweep with its error. Of several sweeps, the last one that has enough points is fitted.
 
     Returns
     -------
@@ -113,20 +151,30 @@ def fit_sweep(summaries: Sequence[MeasuredExposure]) -> dict[str, Metric]:
         ``best_focus_mm``, ``best_focus_error_mm``, ``best_fwhm_arcsec``, ``best_fwhm_error_arcsec``, ``n_points`` (used in
         the fit), ``n_exposures``, ``fractional_scatter`` of the points about the curve, ``is_outside_sweep``
         (true unless the minimum is bracketed), ``is_error_assumed`` (true if there are only three points, which do not give a scatter).
+        ``focus_note`` names the exposures of the sweep, if there are others.
 
     Raises
     ------
     PayloadError
-        Raised if the headers have no focus position, there are too few exposures, or there is no minimum.
+        Raised if the headers have no focus position, another axis was swept, there are too few exposures, or there is no
+        minimum.
     """
-    points = SweepPoints.from_summaries(summaries)
-    if not points.exposures:
+    camera = load_camera(summaries[0].camera)
+    sweeps = split_into_sweeps(sorted(summaries, key=attrgetter("exposure")), camera)
+    sweep = max(reversed(sweeps), key=lambda sweep: min(len(sweep.fitted_points), MIN_SWEEP_POINTS), default=None)
+    if sweep is None or not sweep.fitted_points:
         raise PayloadError("no exposure of the sweep has both a focus position (FOCUSZ) and a FWHM")
+
+    points = SweepPoints.from_sweep(sweep, camera)
     try:
         fit = points.fit()
     except ValueError as error:
         raise PayloadError(str(error)) from error
-    return {
+
+    note: dict[str, Metric] = {}
+    if len(sweeps) > 1:
+        note["focus_note"] = f"of {len(sweeps)} sweeps, this is from {points.exposures[0]} to {points.exposures[-1]}"
+    return note | {
         "best_focus_mm": fit.best_focus_mm,
         "best_focus_error_mm": fit.total_error_mm,
         "best_fwhm_arcsec": fit.best_fwhm_arcsec,

@@ -22,6 +22,8 @@ class FocusPoint:
         A number that changes whenever the telescope points elsewhere.
     is_labelled
         Whether its header says that it belongs to a focus sweep.
+    group
+        The GROUPID of a labelled exposure.
     """
 
     exposure_id: int
@@ -36,6 +38,7 @@ class FocusPoint:
     readout_mode: str = ""
     field: int = 0
     is_labelled: bool = False
+    group: str | None = None
 
     @property
     def size(self) -> float | None:
@@ -44,8 +47,12 @@ class FocusPoint:
 
     def follows(self, earlier: "FocusPoint", *, within: timedelta) -> bool:
         """Return whether this exposure shows the same field as an earlier one, and began soon after it."""
-        is_soon = self.begin is None or earlier.begin is None or self.begin - earlier.begin <= within
-        return is_soon and (self.field, self.readout_mode) == (earlier.field, earlier.readout_mode)
+        is_same_field = (self.field, self.readout_mode) == (earlier.field, earlier.readout_mode)
+        return is_same_field and self.is_soon_after(earlier, within=within)
+
+    def is_soon_after(self, earlier: "FocusPoint", *, within: timedelta) -> bool:
+        """Return whether this exposure began soon after an earlier one, as is assumed without their times."""
+        return self.begin is None or earlier.begin is None or self.begin - earlier.begin <= within
 
 
 @dataclass(frozen=True)

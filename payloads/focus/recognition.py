@@ -6,6 +6,9 @@ of the stars follows these moves. Other reasons for moving a focuser fail one of
 * A refocus, or a wrong move and its correction, has fewer than three different positions.
 * A filter offset comes with a change of the filter.
 * Temperature compensation leaves the size of the stars as it is, and its moves follow the temperature.
+
+A label in the header spares a series the tests of its stars. Labelled or not, another filter, field or pass begins another
+sweep. The advice, the metrics and the requests all use this definition.
 """
 
 import math
@@ -21,7 +24,7 @@ from payloads.focus.sweep import ASSUMED_SCATTER, MIN_SWEEP_POINTS, FocusFit, fi
 from rapid.errors import PayloadError
 
 MAX_INTERVAL, MAX_LABELLED_INTERVAL = timedelta(minutes=5), timedelta(minutes=30)
-"""Maximum time between the starts of two exposures of a sweep, without and with a label."""
+"""Maximum time between the starts of two exposures of a sweep, and of a labelled one that is slow or unfinished."""
 MAX_EXPOSURE_TIME_RATIO = 2.0
 """Focusing takes exposures of one length, which usually differs from that of the science exposures around it."""
 MAX_USUAL_EXPOSURE_TIME_S = 60.0
@@ -44,6 +47,9 @@ MAX_GENTLE_SCATTER = 0.07
 """Maximum fractional scatter about such a curve."""
 MIN_COMPENSATION_CORRELATION = 0.95
 """Correlation of the position with the temperature from which the moves are attributed to temperature compensation."""
+
+MIN_STEP_TO_JITTER = 5.0
+"""A change of the position is the jitter of its readback if moves this many times as large come before and after it."""
 
 Stop = Sequence[FocusPoint]
 """Successive exposures at one position."""
@@ -127,12 +133,59 @@ def find_sweeps(points: Sequence[FocusPoint]) -> list[Sweep]:
     """Return the sweeps among the exposures of one night. Both are oldest first."""
     sweeps = []
     for series in _split_into_series(points):
+        stops = _list_stops(series)
         if series[0].is_labelled:
-            sweeps.append(Sweep(tuple(series)))
-            continue
-        stops = [list(stop) for _, stop in groupby(series, key=lambda point: point.position)]
-        sweeps += [sweep for chain in _find_chains(stops) for sweep in _find_in_chain(chain, chain)]
+            sweeps += _split_into_passes(stops)
+        else:
+            sweeps += [sweep for chain in _find_chains(stops) for sweep in _find_in_chain(chain, chain)]
     return sweeps
+
+
+def _list_stops(series: Sequence[FocusPoint]) -> list[Stop]:
+    """Return the exposures of a series by position."""
+    steps = [abs(second.position - first.position) for first, second in pairwise(series)]
+    reach = MAX_EXPOSURES_PER_POSITION - 1
+
+    stops = [[series[0]]]
+    for index, step in enumerate(steps):
+        sides = steps[max(index - reach, 0) : index], steps[index + 1 : index + 1 + reach]
+        surrounding_step = min(map(max, filter(None, sides)), default=0.0)
+        if MIN_STEP_TO_JITTER * step > surrounding_step:
+            stops.append([])
+        stops[-1].append(series[index + 1])
+    return [*stops]
+
+
+def _list_passes(stops: Sequence[Stop]) -> Iterator[tuple[int, int]]:
+    """Yield the indices of the first and the last stop of each run of moves in one direction."""
+    start = 0
+    for _, same_direction in groupby(_list_moves(stops), key=lambda move: move > 0):
+        end = start + len(list(same_direction))
+        yield start, end
+        start = end
+
+
+def _split_into_passes(stops: Sequence[Stop]) -> list[Sweep]:
+    """Return the sweeps of a labelled series. Passes that do not bracket best focus extend each other."""
+    for start, end in _list_passes(stops):
+        if (best := _join(stops[start : end + 1]).best) is None:
+            continue
+
+        earlier = [_join(stops[:start])] if start >= MIN_SWEEP_POINTS else []
+        own = stops[start if earlier else 0 : end + 1]
+        later = _split_into_passes(stops[end + 1 :])
+
+        # Programs end a sweep with an exposure at the best focus that they have found.
+        step = abs(_list_moves(own)[-1])
+        is_check = later and all(abs(point.position - best.best_focus_mm) <= step for point in later[0].points)
+        if is_check and later[0].best is None:
+            own = [*own, later.pop(0).points]
+        return [*earlier, _join(own), *later]
+    return [_join(stops)] if stops else []
+
+
+def _join(stops: Sequence[Stop]) -> Sweep:
+    return Sweep(tuple(point for stop in stops for point in stop))
 
 
 def _find_in_chain(stops: Sequence[Stop], chain: Sequence[Stop]) -> list[Sweep]:
@@ -140,13 +193,10 @@ def _find_in_chain(stops: Sequence[Stop], chain: Sequence[Stop]) -> list[Sweep]:
 
     A pass in one direction that brackets best focus is a sweep of its own, so that later corrections do not join its fit.
     """
-    moves, start = _list_moves(stops), 0
-    for _, same_direction in groupby(moves, key=lambda move: move > 0):
-        end = start + len(list(same_direction))
+    for start, end in _list_passes(stops):
         sweeps = _find_by_step_size(stops[start : end + 1], chain)
         if any(sweep.best for sweep in sweeps):
             return [*_find_by_step_size(stops[:start], chain), *sweeps, *_find_in_chain(stops[end + 1 :], chain)]
-        start = end
     return _find_by_step_size(stops, chain)
 
 
@@ -163,19 +213,33 @@ def _find_by_step_size(stops: Sequence[Stop], chain: Sequence[Stop]) -> list[Swe
 def _split_into_series(points: Sequence[FocusPoint]) -> list[list[FocusPoint]]:
     series: list[list[FocusPoint]] = []
     for point in points:
-        if not series or not _continues(series[-1][-1], point):
+        if not series or not _continues(series[-1], point):
             series.append([])
         series[-1].append(point)
     return series
 
 
-def _continues(earlier: FocusPoint, point: FocusPoint) -> bool:
+def _continues(series: Sequence[FocusPoint], point: FocusPoint) -> bool:
+    earlier = series[-1]
     if (point.physical_filter, point.is_labelled) != (earlier.physical_filter, earlier.is_labelled):
         return False
     if point.is_labelled:
-        return point.follows(earlier, within=MAX_LABELLED_INTERVAL)
+        return _continues_labelled(series, point)
     time_ratio = _ratio(point.exposure_time_s or 1.0, earlier.exposure_time_s or 1.0)
     return time_ratio <= MAX_EXPOSURE_TIME_RATIO and point.follows(earlier, within=MAX_INTERVAL)
+
+
+def _continues_labelled(series: Sequence[FocusPoint], point: FocusPoint) -> bool:
+    """Return whether a labelled exposure belongs to a series. After a pause, it does so only if that needs extending."""
+    earlier = series[-1]
+    has_common_group = len(series) > 1 and series[-2].group == earlier.group  # Some scripts give each exposure its own.
+    if has_common_group and point.group != earlier.group:
+        return False
+    if point.follows(earlier, within=MAX_INTERVAL):
+        return True
+    is_complete = _split_into_passes(_list_stops(series))[-1].best is not None
+    is_slow = len(series) > 1 and not earlier.follows(series[-2], within=MAX_INTERVAL)
+    return point.follows(earlier, within=MAX_LABELLED_INTERVAL) and (is_slow or not is_complete)
 
 
 def _find_chains(stops: Sequence[Stop]) -> Iterator[Sequence[Stop]]:

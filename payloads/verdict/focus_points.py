@@ -1,5 +1,6 @@
 """Read what the features of exposures tell about the focus, in the form that `payloads.focus` uses."""
 
+import statistics
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice, pairwise, starmap
 from typing import cast
@@ -76,6 +77,11 @@ def read_focus_points(records: Sequence[Features], setup: ExposureSetup | None =
         return []
     setup = setup or records[-1].setup
 
+    # Two sensors differ by degrees, so one that stands in for a failed one would feign a change of the focus.
+    sensor = statistics.mode(
+        [record.setup.temperature_key for record in records if record.setup.temperature_key] or [None]
+    )
+
     points: list[FocusPoint] = []
     previous: ExposureSetup | None = None
     field = 0
@@ -96,11 +102,12 @@ def read_focus_points(records: Sequence[Features], setup: ExposureSetup | None =
                 ring_diameter=record.sources.ring_diameter_arcsec if record.sources and has_rings(record) else None,
                 begin=own.begin,
                 exposure_time_s=own.exposure_time_s,
-                temperature_c=own.temperature_c,
+                temperature_c=own.temperature_c if own.temperature_key in {sensor, None} else None,
                 physical_filter=own.physical_filter,
                 readout_mode=own.readout_mode,
                 field=field,
                 is_labelled=own.image_type == ImageType.FOCUS,
+                group=own.sweep_group,
             )
         )
     return points

@@ -7,6 +7,7 @@ from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import Features
 from payloads.verdict.verdict import Judgement, NotMeasured, UnmeasuredCode, Verdict
 from rapid.definitions.camera.purposes import Purpose
+from rapid.definitions.exposure.models import ImageType
 
 MAX_OBSERVING_PAUSE = timedelta(minutes=10)
 """After a longer pause between two exposures, a closed dome was closed on purpose."""
@@ -36,7 +37,9 @@ def judge_experiment(what: str, finding: str = "") -> Verdict:
 
 
 def judge_test_without_stars(features: Features, history: ExposureHistory) -> Verdict | None:
-    """Return the verdict on an exposure that has no stars and was not meant to have any; None for any other."""
+    """Return the verdict on an exposure that was not meant to have stars, and has no ordinary ones; otherwise None."""
+    if features.setup.image_type == ImageType.STUTTERED:
+        return judge_experiment("a stuttered image")
     if features.has_certain_stars:
         return None
     if features.setup.purpose is Purpose.TEST:

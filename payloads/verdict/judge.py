@@ -67,16 +67,19 @@ def judge_features(
     history: ExposureHistory,
     requirements: Requirements | None = None,
     metrics: Mapping[str, Any] | None = None,
+    *,
+    is_provisional: bool = False,
 ) -> Verdict:
     """Return the verdict on an exposure of the sky from its features and those of other exposures.
 
-    The exposure's ``metrics`` are needed only for the requirements that name one.
+    The exposure's ``metrics`` are needed only for the requirements that name one. Pending CCDs make it provisional
+    in any case.
     """
     if ungraded := judge_test_without_stars(features, history):
         return ungraded
     signals = Signals(features, history, requirements or load_requirements(), metrics)
     checks, unmeasured = check_limits(signals), list_unmeasured(signals)
-    diagnoses = diagnose(signals, checks)
+    diagnoses = diagnose(signals, checks, is_provisional=is_provisional or features.electronics.n_pending > 0)
     if any(diagnosis.voids_measurements for diagnosis in diagnoses):
         checks, unmeasured = [], [entry for entry in unmeasured if entry.code == UnmeasuredCode.PENDING_DETECTORS]
     unmeasured += [] if features.setup.has_pixel_scale else [NO_PIXEL_SCALE]
@@ -142,4 +145,5 @@ def judge(
     features = chosen.extract(
         summary, camera, science_results, requirements, auxiliary=auxiliary, is_provisional=is_provisional
     )
-    return judge_features(features, ExposureHistory(), requirements, summary.info | summary.metrics)
+    metrics = summary.info | summary.metrics
+    return judge_features(features, ExposureHistory(), requirements, metrics, is_provisional=is_provisional)

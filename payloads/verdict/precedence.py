@@ -8,7 +8,7 @@ import math
 from collections.abc import Sequence
 
 from payloads.verdict.causes import SHAPE_GROUPS, STAR_GROUPS, CauseGroup, CauseKind, Role
-from payloads.verdict.grades import Factor, Judgement, find_worst
+from payloads.verdict.grades import Factor, Judgement, LimitedQuantity, find_worst
 from payloads.verdict.models import Cause
 from payloads.verdict.rules import RULES, Finding
 from payloads.verdict.signals import Signals
@@ -21,6 +21,8 @@ MIN_HIDING_LOSS = 0.84
 
 If they are gone under a darker sky, it is the cloud that hides them which is lit.
 """
+MIN_PROVISIONAL_FRACTION = 0.25
+"""Fraction of an exposure's loss that a cause needs to be named in a provisional verdict."""
 UNKNOWN_CLAIM = 0.5
 """The loss that is assumed for a finding without an estimate."""
 MAX_CLAIM = 0.999
@@ -116,7 +118,7 @@ class Diagnosis:
         return other.role is Role.GENERAL and other.group is self.group
 
 
-def diagnose(signals: Signals, checks: Sequence[Check]) -> list[Diagnosis]:
+def diagnose(signals: Signals, checks: Sequence[Check], *, is_provisional: bool = False) -> list[Diagnosis]:
     """Apply the rules, and return the findings that no more specific one replaces, the largest loss first."""
     candidates = _apply_rules(signals)
     sweep = next((candidate for candidate in candidates if candidate.role is Role.SWEEP), None)
@@ -126,7 +128,24 @@ def diagnose(signals: Signals, checks: Sequence[Check]) -> list[Diagnosis]:
         kept = _merge_into_sweep(sweep, kept)
 
     _share_out_losses(kept, signals, checks)
+    if is_provisional:
+        kept = _drop_minor(kept, signals, checks)
     return sorted(kept, key=lambda diagnosis: -max(diagnosis.cost or 0.0, diagnosis.loss or 0.0))
+
+
+def _drop_minor(diagnoses: list[Diagnosis], signals: Signals, checks: Sequence[Check]) -> list[Diagnosis]:
+    """Leave out the findings that are too small to explain a miss. Its true cause may show only with all CCDs."""
+    missed = [check for check in checks if check.judgement.is_miss]
+    if not missed:
+        return diagnoses
+
+    remaining = signals.effective_time
+    for check in missed:  # Without a baseline, only its limit shows the loss to wide stars.
+        if check.requirement == LimitedQuantity.IMAGE_QUALITY and check.value:
+            remaining = min(remaining, (check.limit / check.value) ** 2)
+
+    min_loss = MIN_PROVISIONAL_FRACTION * (1.0 - remaining)
+    return [one for one in diagnoses if one.grade is not None or one.loss is None or one.loss >= min_loss]
 
 
 def _apply_rules(signals: Signals) -> list[Diagnosis]:

@@ -13,7 +13,9 @@ from payloads.focus.exposures import (
     compare_pair,
     convert_to_focuser_unit,
     find_focus_side,
+    split_into_sweeps,
 )
+from payloads.focus.recognition import Sweep
 from payloads.measured import as_finite_float
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
@@ -34,10 +36,10 @@ SERIES_RESULTS = frozenset({
 """The metrics and products that come from the fit of a sweep or a pair, and that a new fit replaces."""
 
 
-def find_group(summary: ExposureSummary, results: ResultsStore) -> list[ExposureSummary]:
-    """Return the newest summary of each exposure with a summary's GROUPID header, including itself, in exposure order.
+def _find_series(summary: ExposureSummary, results: ResultsStore) -> list[ExposureSummary]:
+    """Return the newest summary of each exposure of a summary's image type, including itself, in exposure order.
 
-    Without a GROUPID, the group is the sequence of consecutive exposures of the same image type.
+    Without a GROUPID, only consecutive exposures count. With one, the night's other summaries need not be read.
     """
     group_id = summary.metadata.group_id
     image_type = None if group_id is None else summary.image_type
@@ -52,9 +54,7 @@ def find_group(summary: ExposureSummary, results: ResultsStore) -> list[Exposure
     summary_by_exposure = {
         other.exposure: other
         for other in night_summaries
-        if other.image_type == summary.image_type
-        and other.metadata.group_id == group_id
-        and other.pipeline == summary.pipeline
+        if other.image_type == summary.image_type and other.pipeline == summary.pipeline
     }
     summary_by_exposure[summary.exposure] = summary
     return [summary_by_exposure[exposure] for exposure in sorted(summary_by_exposure)]
@@ -64,11 +64,22 @@ def add_focus_sweep(summary: ExposureSummary, results: ResultsStore, products: P
     """Fit best focus if a summary belongs to a focus sweep with enough points, and store the points."""
     if summary.image_type != ImageType.FOCUS.value:
         return
-    points = SweepPoints.from_summaries(find_group(summary, results))
+
+    camera = load_camera(summary.camera)
+    sweeps = split_into_sweeps(_find_series(summary, results), camera)
+    sweep = next(
+        (sweep for sweep in sweeps for point in sweep.points if point.exposure_id == summary.exposure), Sweep(())
+    )
+    try:
+        points = SweepPoints.from_sweep(sweep, camera)
+    except PayloadError as error:
+        summary.metrics |= {"n_sweep_points": len(sweep.points), "focus_note": error.message}
+        return
+
     metrics = points.metrics()
     is_fitted = "best_focus_mm" in metrics
     if is_fitted:
-        focuser = load_camera(summary.camera).headers.focus
+        focuser = camera.headers.focus
         if focuser is not None and metrics["best_focus_outside_sweep"]:
             # Scripts move a focuser to an absolute position, so an extrapolated one must not be on offer.
             summary.metrics |= {"n_sweep_points": len(points.exposures), "focus_note": "the minimum is not bracketed"}
@@ -91,8 +102,10 @@ def add_donut_pair(summary: ExposureSummary, results: ResultsStore, products: Pr
         return
     pair = [
         member
-        for member in find_group(summary, results)
-        if find_focus_side(member) and as_finite_float(member.metrics.get(DIAMETER_METRIC))
+        for member in _find_series(summary, results)
+        if member.metadata.group_id == summary.metadata.group_id
+        and find_focus_side(member)
+        and as_finite_float(member.metrics.get(DIAMETER_METRIC))
     ]
     with contextlib.suppress(PayloadError):  # The image on the other side of focus has not arrived yet.
         offset = {"focus_offset_um": compare_pair(pair, load_camera(summary.camera))["focus_offset_um"]}

@@ -353,6 +353,7 @@ class ExposureSetup(StoredRecord):
     focuser_unit: tuple[str, float] | None = Field(
         default=None, exclude_if=lambda unit: unit is None, description="Name and size [mm] of the focuser's unit."
     )
+    temperature_key: str | None = Field(default=None, exclude_if=not_, description="The sensor of `temperature_c`.")
     temperature_c: float | None = Field(
         default=None, exclude_if=lambda value: value is None, description="Of the air or the focuser."
     )
@@ -373,6 +374,7 @@ class ExposureSetup(StoredRecord):
     is_said_closed: bool = Field(
         default=False, exclude_if=lambda is_closed: not is_closed, description="The dome or the shutter, by the header."
     )
+    sweep_group: str | None = Field(default=None, exclude_if=not_, description="The GROUPID of a focus sweep.")
     is_sweep_unfinished: bool = Field(
         default=False, exclude_if=lambda is_set: not is_set, description="The header announces further exposures of it."
     )

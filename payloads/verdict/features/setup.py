@@ -30,11 +30,13 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
     limits = {**(summary.info.get("requirements") or {}), **(summary.control.get("requirements") or {})}
     provenance = getattr(rows[0], "provenance", None) if rows else None
     has_coordinates = bool(header.ra_deg or header.dec_deg)  # Software without a mount writes zeros.
+    is_in_sweep = summary.image_type == ImageType.FOCUS
     return ExposureSetup(
         camera=camera.name,
         image_type=summary.image_type,
         purpose=find_purpose(summary.image_type, summary.info),
-        is_sweep_unfinished=summary.image_type == ImageType.FOCUS and header.is_group_unfinished,
+        sweep_group=header.group_id if is_in_sweep else None,
+        is_sweep_unfinished=is_in_sweep and header.is_group_unfinished,
         is_said_closed=summary.info.get("can_see_sky") is False,
         begin=tai_to_utc(header.begin),
         exposure_time_s=header.exposure_time_s,
@@ -56,6 +58,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         focus_position_mm=header.focus_z_mm,
         focuser_unit=camera.headers.focus and (camera.headers.focus.unit_name, camera.headers.focus.unit_mm),
         temperature_c=as_finite_float(summary.info.get("temperature_c")),
+        temperature_key=summary.info.get("temperature_key"),
         pixel_arcsec=header.pixel_scale_arcsec or camera.pixel_scale_arcsec,
         unbinned_pixel_arcsec=unbinned_pixel_arcsec,
         gain=read_gain(rows, camera),

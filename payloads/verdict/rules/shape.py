@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from payloads.verdict.causes import CauseKind
+from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
 from payloads.verdict.features.models import RegionKind
 from payloads.verdict.rules.blurs import describe_blur, describe_contribution, describe_widening, find_excess_blur
 from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
@@ -59,7 +60,7 @@ def find_seeing(signals: Signals) -> Finding | None:
 def find_wide_stars(signals: Signals) -> Finding | None:
     """Find stars that are wider than usual, in the whole field or in a part, for no reason that can be identified."""
     whole_field = _find_wide_stars_in_whole_field(signals)
-    if whole_field is not None and signals.blur.is_lasting_with_active_optics:
+    if whole_field is not None and _is_focus_ruled_out(signals, whole_field):
         whole_field = whole_field.as_variant("lasting")
     if (region := find_region(signals, RegionKind.BLURRED, "region")) is None:
         return whole_field
@@ -69,6 +70,12 @@ def find_wide_stars(signals: Signals) -> Finding | None:
     if whole_field and (whole_field.is_significant, whole_field.loss or 0.0) >= (is_significant, loss + unusable):
         return whole_field
     return replace(region, is_significant=is_significant)
+
+
+def _is_focus_ruled_out(signals: Signals, wide_stars: Finding) -> bool:
+    """Return whether active optics or a sweep have left the stars as wide. Finding the sweeps takes time."""
+    is_notable = wide_stars.is_significant or signals.blur.ratio >= MAX_GOOD_FWHM_RATIO
+    return signals.blur.is_lasting_with_active_optics or (is_notable and signals.focus.is_as_sharp_as_sweep)
 
 
 def _find_wide_stars_in_whole_field(signals: Signals) -> Finding | None:

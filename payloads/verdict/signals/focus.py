@@ -1,13 +1,13 @@
 """The signals of the focus: whether a defocus is steady or declared, and what the focuser's positions show."""
 
 import math
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import cached_property
 
 import numpy as np
 
 from payloads.focus.advice import Advice, advise
-from payloads.focus.learning import learn_focus_model
+from payloads.focus.learning import SHARP_RATIO, learn_focus_model
 from payloads.focus.night import NightFocus
 from payloads.focus.recognition import Sweep
 from payloads.verdict.estimators import (
@@ -29,6 +29,8 @@ MIN_DRIFT_EXPOSURES, MIN_DRIFT_TIME_S = 6, 1800.0
 """Minimum number of exposures on the way from the usual FWHM to the present one, and minimum duration, of a drift."""
 MIN_DRIFT_TO_SCATTER = 7.0
 """Minimum growth in units of the scatter between exposures. It is high, because seeing is correlated over time."""
+MAX_SWEEP_AGE = timedelta(hours=1)
+"""Time for which the stars at the best focus of a sweep show the seeing."""
 
 
 class FocusSignals:
@@ -120,6 +122,15 @@ class FocusSignals:
         if not has_focuser or not self._so_far.ends_with(features.exposure_id):
             return None
         return advise(self._so_far, learn_focus_model([self._so_far]), self.unit)
+
+    @property
+    def is_as_sharp_as_sweep(self) -> bool:
+        """Whether a recent sweep has found no sharper stars, so that another one would not help."""
+        if not self._so_far.sweeps:
+            return False
+        sweep = self._so_far.sweeps[-1]
+        is_recent = self._so_far.points[-1].is_soon_after(sweep.points[-1], within=MAX_SWEEP_AGE)
+        return bool(is_recent and sweep.best and self._star_size <= SHARP_RATIO * (sweep.best_size or 0.0))
 
     def find_drift_start(self, usual_fwhm: float) -> datetime | None:
         """Return when the FWHM was last usual, if it has grown gradually since, and no sweep has looked for the focus."""

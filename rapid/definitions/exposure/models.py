@@ -185,6 +185,7 @@ class ExposureInfo(FrozenModel):
     applied_calibs: tuple[str, ...] = Field(
         default=(), description="The kinds of calib that it no longer needs, according to CALSTAT or a similar key."
     )
+    temperature_key: str | None = Field(default=None, description="For a focuser: the key of `temperature_c`.")
     other_pointings_deg: tuple[tuple[float, float], ...] = Field(
         default=(), exclude=True, description="Other positions in the header, in case the first is stale; never stored."
     )

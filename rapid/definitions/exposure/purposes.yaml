@@ -30,6 +30,11 @@
   image_types: [acq, engtest]
   reasons: ["*sensitivity*", "*bending_modes*", "*comp*_off", "stray_light*", "brush_stroke*", "l2_pads*"]
 - {purpose: alignment, image_types: [acq], reasons: ["infocus*", "*alignment*"]}
+# After a filter change, the survey closes the loop with images of the type OBJECT.
+- {purpose: alignment, reasons: ["*_close_loop"]}
 
-- {purpose: engineering, image_types: [engtest, stuttered]}
+# The charge is shifted during the exposure, so that every star is a column of spots.
+- {purpose: test, image_types: [stuttered]}
+
+- {purpose: engineering, image_types: [engtest]}
 - {purpose: engineering, programs: ["BLOCK-T*"]}

@@ -12,6 +12,7 @@ from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.airmass_check import CheckedAirmass, TimeAndPointing, check_airmass, site_in_header
 from rapid.definitions.exposure.deliberate_defocus import is_deliberately_defocused
+from rapid.definitions.exposure.focuser_keys import SENSOR_KEY
 from rapid.definitions.exposure.header_corrections import corrected_lsstcam
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.header_words import EMPTY_SLOT, filter_to_band, parse_image_type
@@ -328,6 +329,7 @@ def _describe_weather(values: HeaderValues) -> Fields:
     return {
         "seeing_arcsec": values.number("SEEING", "DIMMSEE", low=0.0, high=100.0),
         "temperature_c": values.number("AIRTEMP", low=-100.0, high=100.0),
+        "temperature_key": values.text(SENSOR_KEY),
         "pressure_pa": None if pressure is None else pressure * (1.0 if pressure > 10_000 else 100.0),
         "humidity_percent": values.number("HUMIDITY", low=0.0, high=100.0),
     }
