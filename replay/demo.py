@@ -41,12 +41,15 @@ from rapid.head.calibs.decide import MIN_SEQUENCE_LENGTH
 from rapid.judging.hindsight import judge_whole_night
 from rapid.reports.page import render_report
 from rapid.reports.report import night_report
+from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.system.camera_definitions import save_definition
+from rapid.system.running_system import write_running_settings
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
+from replay.demo_flats import store_earlier_flats
 from replay.demo_start import DemoStart
 from replay.demo_truth import correct_focus, expect_verdicts, find_mismatches
 from replay.playing.progress import ExposureProgress, NightProgress
@@ -373,6 +376,10 @@ class Demo:
             self.supervisor.start()
             self._board = stack.enter_context(JobQueue(self.supervisor.redis_url, camera))
             self._results = stack.enter_context(contextlib.closing(open_results(self.settings.results)))
+            running = {"camera": camera, "raws": self.settings.raws, "redis_url": self.supervisor.redis_url}
+            stack.enter_context(write_running_settings(self.settings.data, running))
+            if self.is_builtin_night:  # The roles are still starting.
+                store_earlier_flats(self.simulator, CalibStore(self.settings.calibs, self._results))
             try:
                 is_complete = self._play()
             except KeyboardInterrupt:

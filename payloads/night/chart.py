@@ -31,6 +31,8 @@ ROW_PX, GRADES_PX, PANEL_PX = 20, 24, 98
 GRADE_HEIGHTS = {"good": 0.35, "unjudged": 0.35, "usable": 0.65, "bad": 1.0}
 """Grades differ by height as well as by colour, for paper and for colour-blind readers."""
 
+MAX_SHOWN_MISS = 3.0
+"""Multiple of its limit beyond which a value is drawn at the edge, so that the others stay legible."""
 MAX_LARGE_MARKERS = 150
 
 _MARKERS = {"bad": "M-3-3L3 3M-3 3L3-3", "usable": "M0-3.5L3.5 3H-3.5Z"}
@@ -222,7 +224,9 @@ def _draw_panel(title: str, points: Sequence[_Point], *, top: int) -> Iterator[s
     low, high = robust_limits(values, values)
     reach = max(2 * (high - low), 0.5 * abs(high))
     limits = [point.limit for point in points if point.limit is not None and low - reach < point.limit < high + reach]
-    low, high = min([low, *limits]), max([high, *limits])
+    # A value that misses its limit is the fault that the chart should show, and no outlier.
+    graded = [point.value for point in points if point.limit and point.value <= MAX_SHOWN_MISS * point.limit]
+    low, high = min([low, *limits, *graded]), max([high, *limits, *graded])
     pad = max(0.08 * (high - low), 0.03 * abs(high)) or 1.0
     low, high, plot_top, height = low - pad, high + pad, top + ROW_PX + 3, PANEL_PX - ROW_PX - 3
 

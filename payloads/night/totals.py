@@ -52,6 +52,7 @@ class CauseLabel(NamedTuple):
 
 
 NO_CAUSE = CauseLabel("", "No cause found")
+PENDING_CAUSE = CauseLabel("", "Cause not known yet")
 
 ExposureT = TypeVar("ExposureT", bound=NightExposure, covariant=True)
 
@@ -103,7 +104,7 @@ class Night(Generic[ExposureT]):
         if exposure.exposure in self.observer_overrides and (verdict is None or verdict.judgement is Judgement.GOOD):
             return CauseLabel(OBSERVER_OVERRIDE, "Observer override")
         if verdict is None or verdict.main_cause is None:
-            return NO_CAUSE
+            return PENDING_CAUSE if verdict and verdict.is_provisional else NO_CAUSE
         return CauseLabel(verdict.main_cause, verdict.main_cause_title)
 
     @property

@@ -78,7 +78,7 @@ class Advice(StrEnum):
     # The next exposures tell whether these are met.
     IF_CAMERA_FAILS = "Repeat the exposure. If it fails again, have the camera checked."
     IF_DOME_SHADES = "If the next exposure is the same, check the position of the dome."
-    IF_ELONGATED = "If the next exposure is elongated too, check guiding and wind."
+    IF_ELONGATED = "If the next exposures are elongated too, check guiding and wind."
     IF_FADED = "If the next exposure is the same, look for cloud, then for frost on the window."
     IF_FROSTED = "If the next exposure is the same, look for frost on the camera window."
     IF_HEXAPOD_MOVES = "Repeat the exposure. If it happens again, have the hexapods checked."
@@ -106,7 +106,7 @@ class Decision(NamedTuple):
 DECISIONS: dict[str, Decision] = {
     Advice.IF_CAMERA_FAILS: Decision(Advice.CHECK_CAMERA, n_earlier=N_REMEMBERED),
     Advice.IF_DOME_SHADES: Decision(Advice.CHECK_DOME),
-    Advice.IF_ELONGATED: Decision(Advice.CHECK_GUIDING),
+    Advice.IF_ELONGATED: Decision(Advice.CHECK_GUIDING, n_needed=2, n_earlier=3),
     Advice.IF_FADED: Decision(Advice.FIND_CLOUD_OR_FROST),
     Advice.IF_FROSTED: Decision(Advice.FIND_FROST),
     Advice.IF_HEXAPOD_MOVES: Decision(Advice.CHECK_HEXAPODS, n_earlier=N_REMEMBERED),

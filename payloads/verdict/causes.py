@@ -73,6 +73,8 @@ class Message(NamedTuple):
         Its role, if that differs from the role of its cause.
     alert_group
         The group of its alerts, if that differs from the group of its cause.
+    title
+        Its title, if that of its cause would mislead.
     """
 
     text: str
@@ -81,6 +83,7 @@ class Message(NamedTuple):
     explains: tuple[LimitedQuantity, ...] = ()
     role: Role | None = None
     alert_group: CauseGroup | None = None
+    title: str = ""
 
 
 @dataclass(frozen=True)
@@ -303,10 +306,10 @@ class CauseKind(StrEnum):
                           "the tracking.", BAD),
          "spectrum": Message("No spectrum: the target is lost or behind thick cloud, or the grating is not in the beam",
                              "Take a direct image, and acquire the target again. If it is there, check the grating.", BAD,
-                             alert_group=TARGET),
+                             alert_group=TARGET, title="No spectrum"),
          "faint_spectrum": Message("Very faint spectrum: the target is lost or behind thick cloud, or the exposure is too short",
                                    "Take a direct image, and acquire the target again. If it is there, expose for longer.", BAD,
-                             alert_group=TARGET),
+                                   alert_group=TARGET, title="No spectrum"),
          "shapeless": Message("No measurable stars: the telescope moved, or it is far out of focus",
                               Advice.IF_SHAPELESS, BAD)},
         group=LIGHT, role=Role.CONSEQUENCE)

@@ -243,6 +243,8 @@ def add_cause_start_time(
     if begin is None or previous is None or not (verdict.judgement.is_miss and previous.judgement.is_miss):
         return verdict
     since = previous.since or previous_begin
-    if since is None or verdict.main_cause is None or verdict.main_cause_title != previous.main_cause_title:
+    if since is None or not (verdict.main_cause and previous.main_cause):
+        return verdict
+    if verdict.causes_to_correct[0].name != previous.causes_to_correct[0].name:
         return verdict
     return verdict.model_copy(update={"since": since, "reason": verdict.reason + describe_since(since)})

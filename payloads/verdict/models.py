@@ -100,7 +100,12 @@ class Cause(FrozenModel):
     @property
     def title(self) -> str:
         """Its name in lists and reports."""
-        return self.text if self.kind is CauseKind.SITE_LIMIT else self.kind.spec.title
+        return self.text if self.kind is CauseKind.SITE_LIMIT else self.message.title or self.kind.spec.title
+
+    @property
+    def name(self) -> str:
+        """Its kind, or for a limit of the site the name of the metric."""
+        return self.variant if self.kind is CauseKind.SITE_LIMIT else self.kind.value
 
     @property
     def is_focus_sweep(self) -> bool:

@@ -390,6 +390,7 @@ def _make_problem(
         key=rule.make_key(subject),
         rule=rule.name,
         subject=subject,
+        title=exposure.cause_groups.get(subject, "") if exposure else "",
         severity=rule.severity,
         text=f"{sentence} Action: {action}" if advice else f"{sentence} {action}".strip(),
         exposure_id=newest.exposure_id,

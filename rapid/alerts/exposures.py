@@ -58,7 +58,7 @@ class AlertExposure:
     is_current
         False for old data that is only processed now. Its alerts notify nobody.
     cause_group, cause_groups
-        The group of its main cause (see `find_main_group`), and the groups of all its causes.
+        The group of its main cause (see `find_main_group`), and the title of its first cause in each group.
     is_in_sweep
         Whether its verdict has recognised it as a part of a focus sweep.
     examined_detectors
@@ -81,7 +81,7 @@ class AlertExposure:
     is_current: bool = True
     is_provisional: bool = False
     cause_group: str | None = ""
-    cause_groups: frozenset[str] = frozenset()
+    cause_groups: dict[str, str] = field(default_factory=dict)
     is_in_sweep: bool = False
     dead_amps: frozenset[str] = frozenset()
     examined_detectors: frozenset[int] = frozenset()
@@ -121,7 +121,7 @@ class AlertExposure:
             values={**summary.info, **summary.metrics, "verdict": grade},
             is_provisional=is_provisional,
             cause_group=find_main_group(verdict) if verdict else "",
-            cause_groups=frozenset(find_group(cause.kind, cause.variant) for cause in causes),
+            cause_groups={find_group(cause.kind, cause.variant): cause.title for cause in causes[::-1]},
             is_in_sweep=verdict is not None and verdict.is_in_sweep,
             dead_amps=dead_amps,
             blind_spots=find_blind_spots(summary),

@@ -99,7 +99,7 @@ metrics:
     around: 0
     description: "Distance from focus measured from donuts, minus the commanded defocus."
     range: [-100, 100]
-    tile: {id: focus, title: Defocus, needs: donuts or a focus sweep}
+    tile: {id: focus, title: Defocus, needs: donuts or defocused stars}
     report: {plot: Image-quality/defocus}
     rubintv: {image_quality: {name: Defocus (um)}, wavefront: {name: Defocus (um)}}
   defocus_um:

@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from functools import lru_cache
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.verdict import Cause, Judgement, LimitedQuantity, Verdict
+from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
 from rapid.definitions.metrics import describe
 from rapid.display.models import Explanation
 
@@ -45,8 +45,8 @@ def explain(verdict: Verdict, troubleshooting_urls: Mapping[str, str]) -> list[E
     known = explanations() | of_metrics
 
     missed_requirements = [check.requirement for check in verdict.checks if check.judgement is not Judgement.GOOD]
-    cause_names = list(map(_name_cause, verdict.causes))
-    advice_by_cause = {_name_cause(cause): cause.advice for cause in verdict.causes_to_correct}
+    cause_names = [cause.name for cause in verdict.causes]
+    advice_by_cause = {cause.name: cause.advice for cause in verdict.causes_to_correct}
     minor_kinds = cause_names - advice_by_cause.keys()
     return [
         known[kind].model_copy(
@@ -58,8 +58,3 @@ def explain(verdict: Verdict, troubleshooting_urls: Mapping[str, str]) -> list[E
         )
         for kind in dict.fromkeys(cause_names + missed_requirements)
     ]
-
-
-def _name_cause(cause: Cause) -> str:
-    """Return the name of a cause's explanation. A limit of the site is explained by its metric."""
-    return cause.variant if cause.kind is CauseKind.SITE_LIMIT else cause.kind.value

@@ -166,12 +166,12 @@ class NightSimulator:
         self._sink = sink
         self._truth_dir = truth_dir
         self._compress = compress
-        self._renderer = Renderer(self.camera, plan.seed)
+        self.renderer = Renderer(self.camera, plan.seed)
         self._pool = ThreadPoolExecutor(max_workers=n_threads, thread_name_prefix="render")
         if truth_dir is not None:
             write_atomically(truth_dir / PLAN_FILE, plan.model_dump_json(indent=1).encode())
             truth = {
-                detector.name: self._renderer.get_truth(detector).to_dict(detector)
+                detector.name: self.renderer.get_truth(detector).to_dict(detector)
                 for detector in self.camera.detectors
                 if detector.id in set(self.exposures[0].detectors)
             }
@@ -182,7 +182,7 @@ class NightSimulator:
         self._pool.shutdown(wait=True, cancel_futures=True)
 
     def _render(self, exposure: PlannedExposure, detector: Detector) -> tuple[DetectorCounts, StarTruth | None]:
-        stack, stars = self._renderer.render(exposure, detector)
+        stack, stars = self.renderer.render(exposure, detector)
         keys = primary_header(exposure, self.camera, detector) | self.plan.header_cards
         return DetectorCounts(detector, keys, stack), stars
 

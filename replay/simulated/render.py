@@ -41,6 +41,7 @@ from replay.simulated.truth import (
 )
 
 ADC_MAX = (1 << 18) - 1
+BAD_COLUMN_RESPONSE = np.float32(0.3)
 CROSSTALK_CHUNK_PX = 1000
 """Number of pixels of each amplifier to which crosstalk is added at a time."""
 ZERO_POINT = 28.2
@@ -423,7 +424,6 @@ class Renderer:
             None for a bias, dark or flat, or if the cover is closed.
         """
         truth = self.get_truth(detector)
-        pool = normal_pool()
         rng = make_rng(self.seed, exposure.exposure_id, detector.id, 3)
         fixed_pattern_rng = make_rng(truth.pattern_seed, detector.id, 4)
         shape = (detector.height, detector.width)
@@ -438,34 +438,12 @@ class Renderer:
             stars = _add_sources(exposure, self.camera, detector, source_light)
             level_e += stray_light_at(exposure.causes, self.camera, detector) * exposure.exposure_time_s
         signal = self._buffers.get("signal", shape)
-        vig_a, vig_b = vignetting_coefficients(self.camera, is_as_built=exposure.as_built is not None)
-        has_real_vignetting = exposure.as_built is not None and exposure.as_built.has_real_camera
         dark_e = (truth.dark_current_e_s + exposure.causes.light_leak_e_s) * exposure.dark_time_s
-        if has_real_vignetting:
-            vig_a = vig_b = 0.0
-        w_mm, h_mm = detector.focal_plane_size_mm
-        kernels.expose(
-            source_light,
-            level_e,
-            dark_e,
-            detector.x_mm - w_mm / 2,
-            detector.y_mm - h_mm / 2,
-            detector.pixel_mm,
-            vig_a,
-            vig_b,
-            PIXEL_RESPONSE_SCATTER,
-            pool,
-            response_offsets,
-            signal,
-        )
-        if has_real_vignetting and (level_e or stars):
-            signal -= np.float32(dark_e)
-            vignette(signal, detector)
-            signal += np.float32(dark_e)
+        self._expose(signal, exposure, detector, source_light, response_offsets, level_e=level_e, dark_e=dark_e)
         self._add_imperfections(signal, exposure, detector)
         signal[truth.hot_y, truth.hot_x] += truth.hot_rate_e_s * np.float32(exposure.dark_time_s)
         if level_e:
-            signal[:, truth.bad_columns] *= np.float32(0.3)
+            signal[:, truth.bad_columns] *= BAD_COLUMN_RESPONSE
         if exposure.dark_time_s > 0:
             area_cm2 = shape[0] * shape[1] * (detector.pixel_mm / 10) ** 2
             # A little more than one muon per square centimetre and minute at the site's altitude.
@@ -485,6 +463,55 @@ class Renderer:
             if amp.name in exposure.causes.jumping_amps.get(detector.id, ()):
                 stack[index] += _make_bias_jumps(stack.shape[1])[:, None]
         return stack, stars
+
+    def render_master_flat(self, exposure: PlannedExposure, detector: Detector) -> NDArray[np.float32]:
+        """Return the master flat that many flats would give for an exposure, with the nominal gains and the mean 1."""
+        truth = self.get_truth(detector)
+        response_offsets = _draw_offsets(make_rng(truth.pattern_seed, detector.id, 4), detector.height, detector.width)
+        flat = np.empty((detector.height, detector.width), dtype=np.float32)
+        self._expose(flat, exposure, detector, flat[:0], response_offsets, level_e=1.0, dark_e=0.0)
+
+        flat[:, truth.bad_columns] *= BAD_COLUMN_RESPONSE
+        for amp, electronics in zip(detector.amps, truth.amps, strict=True):
+            flat[amp.trimmed.slices] *= amp.gain / electronics.gain
+        flat /= flat.mean()
+        return flat
+
+    def _expose(
+        self,
+        signal: NDArray[np.float32],
+        exposure: PlannedExposure,
+        detector: Detector,
+        source_light: NDArray[np.float32],
+        response_offsets: NDArray[np.int64],
+        *,
+        level_e: float,
+        dark_e: float,
+    ) -> None:
+        """Fill ``signal`` with the mean charge of each pixel, after the vignetting and the pixels' response."""
+        vig_a, vig_b = vignetting_coefficients(self.camera, is_as_built=exposure.as_built is not None)
+        has_real_vignetting = exposure.as_built is not None and exposure.as_built.has_real_camera
+        if has_real_vignetting:
+            vig_a = vig_b = 0.0
+        w_mm, h_mm = detector.focal_plane_size_mm
+        kernels.expose(
+            source_light,
+            level_e,
+            dark_e,
+            detector.x_mm - w_mm / 2,
+            detector.y_mm - h_mm / 2,
+            detector.pixel_mm,
+            vig_a,
+            vig_b,
+            PIXEL_RESPONSE_SCATTER,
+            normal_pool(),
+            response_offsets,
+            signal,
+        )
+        if has_real_vignetting and (level_e or source_light.size):
+            signal -= np.float32(dark_e)
+            vignette(signal, detector)
+            signal += np.float32(dark_e)
 
     def _add_imperfections(self, signal: NDArray[np.float32], exposure: PlannedExposure, detector: Detector) -> None:
         if exposure.causes.shade:

@@ -91,6 +91,7 @@ class AlertCondition(FrozenModel):
     )
     rule: str = Field(default="", description="The rule that describes it.")
     subject: str = Field(default="", description="The disk or image type, if the rule watches several.")
+    title: str = Field(default="", description="For a rule on causes: the title of the newest one, as in the verdict.")
     severity: Severity
     text: str = Field(description="One or two sentences: what is wrong, and what to do.")
     exposure_id: int | None = Field(default=None, description="The newest exposure that shows it.")

@@ -42,6 +42,7 @@ ALERT_DETAIL_FIELDS = (
 PROBLEM_DETAIL_FIELDS = (
     "action",
     "orders",
+    "title",
     "components",
     "last_met_at",
     "is_provisional",

@@ -116,11 +116,11 @@ def find_misfit(record: CalibRecord, need: CalibNeed, wanted: CalibConditions) -
     if misfit := _compare_corrections(record, need):
         return misfit
     if record.valid_to is not None and record.valid_to <= need.at and record.standing is not Standing.SPARE:
-        return Reason("validity", f"its validity ended at {record.valid_to:%Y-%m-%dT%H:%M:%S}")
+        return Reason("validity", f"its validity ended at {record.valid_to:%Y-%m-%dT%H:%M:%S} TAI")
     is_for_verification = need.exposure.image_type == need.kind
     accepts_later = need.camera is None or need.camera.apply_late_calibs
     if need.at < record.valid_from and (conditions is None or is_for_verification or not accepts_later):
-        return Reason("validity", f"its validity starts later, at {record.valid_from:%Y-%m-%dT%H:%M:%S}")
+        return Reason("validity", f"its validity starts later, at {record.valid_from:%Y-%m-%dT%H:%M:%S} TAI")
     if conditions is None:
         return None
     is_outdated = need.kind == "flat" and (need.at - record.valid_from).days > MAX_FRESH_AGE_DAYS

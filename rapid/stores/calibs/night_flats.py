@@ -51,13 +51,13 @@ def _describe_applied(
         if calib_id is None:
             return "no flat"
         if (night := nights.get(calib_id)) is None:
-            return f"the flat {calib_id}"
-        return f"the flat of {'that night' if night == day_obs else night} ({calib_id})"
+            return "a flat that was built elsewhere"
+        return f"the flat of {'that night' if night == day_obs else night}"
 
-    counts = Counter(result.provenance.calibs.get("flat") for result in exposures)
+    counts = Counter(name(result.provenance.calibs.get("flat")) for result in exposures)
     if len(counts) == 1:
-        return f"On {day_obs}, the {subject} got {name(*counts)}"
-    parts = (f"{count} got {name(calib_id)}" for calib_id, count in counts.most_common())
+        return f"On {day_obs}, the {subject} got {min(counts)}"
+    parts = (f"{count} got {flat}" for flat, count in counts.most_common())
     return f"On {day_obs}, of {len(exposures)} {subject}, {' and '.join(parts)}"
 
 
@@ -74,7 +74,7 @@ def _explain_newest(
         for use in explain_calibs(CalibChooser(results), result, summary.metadata, max_per_kind=None, kinds=("flat",)):
             if use.calib_id == newest.calib_id:
                 extent = "not applied" if len(lacking) == len(exposures) else "not applied to all"
-                return f"; {newest.calib_id} was {extent}, because {use.reason}".removesuffix(".")
+                return f"; the newest flat was {extent}, because {use.reason}".removesuffix(".")
     return ""
 
 

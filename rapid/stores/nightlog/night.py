@@ -10,6 +10,7 @@ from functools import lru_cache
 from payloads.night import totals
 from payloads.night.quality import get_reported_metrics
 from payloads.verdict.verdict import Judgement
+from rapid.base.text.people import name_person
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.definitions.exposure.processed_files import repeats_light
 from rapid.definitions.pipeline.store import main_pipeline
@@ -50,7 +51,7 @@ def read_observer_grades(
     entries = NightLog(results.engine).entries(camera, day_obs=day_obs)
     grades = collect_overrides(entries)
     reasons = {
-        exposure_id: f"Graded {grade.word} by {entry.author}" + (f": {entry.text}" if entry.text else ".")
+        exposure_id: f"Graded {grade.word} by {name_person(entry.author)}" + (f": {entry.text}" if entry.text else ".")
         for entry in sorted(entries, key=lambda entry: entry.id)
         for exposure_id, grade in collect_overrides([entry]).items()
         if exposure_id in grades
@@ -58,7 +59,7 @@ def read_observer_grades(
     for exclusion in BadExposureStore(results.engine).list_exclusions(camera, day_obs=day_obs, limit=MAX_EXCLUSIONS):
         if exclusion.detector is None:
             grades[exclusion.exposure] = Judgement.BAD
-            reasons[exclusion.exposure] = f"Excluded by {exclusion.author}: {exclusion.reason}"
+            reasons[exclusion.exposure] = f"Excluded by {name_person(exclusion.author)}: {exclusion.reason}"
     return grades, reasons
 
 

@@ -89,7 +89,7 @@ async function load() {
   /** @type {Alert} */
   const alert = await getJSON(`/api/alerts/${data.alert_id}`);
   const { trouble } = alert;
-  setText(find("#problem"), nameProblem(trouble.key));
+  setText(find("#problem"), nameProblem(trouble));
   setText(find("#sentence"), trouble.text);
   find("#sentence").dataset.severity = trouble.severity;
   const facts = {

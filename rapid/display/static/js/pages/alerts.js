@@ -57,7 +57,7 @@ function showAlerts(alerts, night) {
 /** @param {Silence} silence */
 function makeSilenceRow({ id, matches, by, reason, ends_at: end }) {
   const details = el("p", { class: "dim" }, `${namePerson(by)}, until ${formatTime(end)} UTC`);
-  const text = el("div", { class: "text" }, el("b", {}, nameProblem(matches)), el("p", {}, reason), details);
+  const text = el("div", { class: "text" }, el("b", {}, nameProblem({ key: matches })), el("p", {}, reason), details);
   return el("li", {}, text, makeChangeButton("End silence", "DELETE", `/api/silences/${id}`));
 }
 

@@ -18,6 +18,7 @@ import { showPlots } from "../widgets/plots.js";
 import { PsfPanel } from "../widgets/psfpanel.js";
 import { startReprocess } from "../widgets/reprocess.js";
 import { ScaleBar } from "../widgets/scale.js";
+import { mountFlatLabel } from "../widgets/flat_label.js";
 import { currentHeadline, isOutdated } from "../shared/advice.js";
 import { withOverride } from "../shared/override.js";
 import { makeActions } from "../widgets/verdict_actions.js";
@@ -52,7 +53,10 @@ plane.onHover = (place) => viewer.highlight({ outlined: place?.id ?? null });
 const psf = new PsfPanel($("#psf"), camera);
 const gantt = new Gantt($("#gantt"), { onPick: open });
 
+const labelFlat = mountFlatLabel($("#kinds [value=post_isr]"));
+
 function showOverview() {
+  labelFlat(view);
   const { row } = view;
   showVerdict(withOverride(currentHeadline(row), observed[id]));
   markOutdated(row);
@@ -209,6 +213,7 @@ function showAll() {
   markImported(view);
   menu.offer(view.detectors);
   plane.quantity = menu.key ? quantityOf(menu.key, camera) : null;
+  plane.row = view.row;
   plane.faults = view.row.faults;
   plane.unread = new Set(view.row.not_read_out);
   plane.setCells(view.detectors);
@@ -270,6 +275,7 @@ const stream = new LiveStream({
       view.detectors = [...cells.values()].sort((a, b) => a.detector - b.detector);
       menu.offer(view.detectors);
       if (!plane.quantity && menu.key) plane.setMetric(menu.key);
+      plane.row = view.row;
       plane.faults = view.row.faults;
       plane.update(ours);
       drawLegend($("#legend"), view.detectors, menu.key, plane.faults);

@@ -19,6 +19,14 @@ async function followNight() {
   if (!stays) dayObs = newest;
 }
 
+/** The grades that have no note are folded, so that a review by key does not bury the notes. */
+function listEntries(entries) {
+  const grades = entries.filter((entry) => !entry.text && !entry.flag);
+  if (grades.length < 2) return entries.map((entry) => entryOf(entry));
+  const folded = el("details", { id: "grades", open: Boolean($("#grades")?.open) }, el("summary", {}, `${grades.length} grades without a note`), grades.map((entry) => entryOf(entry)));
+  return [...entries.filter((entry) => entry.text || entry.flag).map((entry) => entryOf(entry)), folded];
+}
+
 async function load() {
   if (followsNow) await followNight();
   showDay(dayObs);
@@ -30,7 +38,7 @@ async function load() {
   const { entries, flags } = await getJSON(`/api/log/${dayObs}?history=${withHistory}`);
   const nFlags = Object.keys(flags).length;
   setText($("#n-entries"), `${entries.length} ${entries.length === 1 ? "entry" : "entries"}${nFlags ? `, ${nFlags} flagged` : ""}`);
-  $("#entries").replaceChildren(...(entries.length ? [...entries].reverse().map((entry) => entryOf(entry)) : [el("p", { class: "dim" }, "No entries for this night yet.")]));
+  $("#entries").replaceChildren(...(entries.length ? listEntries([...entries].reverse()) : [el("p", { class: "dim" }, "No entries for this night yet.")]));
   loadHandover.now();
 }
 

@@ -26,6 +26,7 @@ import { learnName } from "../shared/exposure_names.js";
 import { mountLastHour } from "../widgets/last_hour.js";
 import { isSweep } from "../widgets/timeline_data.js";
 import { showProgress } from "../widgets/progress_line.js";
+import { mountFlatLabel } from "../widgets/flat_label.js";
 import { showSpectrum } from "../widgets/spectrum_panel.js";
 
 const TREND_MS = 30 * 60_000;
@@ -69,6 +70,7 @@ linkPictureAndPlane(picture, plane);
 const timeline = new NightTimeline($("#night-timeline"), camera, hold);
 const evidence = new EvidencePanel(camera);
 const updateLastHour = mountLastHour($("#last-hour"), () => dayObs);
+const labelFlat = mountFlatLabel($("#kinds [data-kind=mosaic]"));
 const isSingleCcd = camera.detectors.length === 1;
 const tilesOf = (row) => camera.tiles[row && !row.is_sky ? "calibration" : "sky"];
 let tiles = [];
@@ -134,6 +136,7 @@ function showJudgement() {
   markOutdated(shown?.row);
   showObserver(shown?.row, observed);
   evidence.show(shown);
+  labelFlat(shown);
 }
 
 function showTiles() {
@@ -158,9 +161,8 @@ function showTiles() {
 function isLeftOut(tile, row) {
   if (firstOf(row?.metrics, tile.keys) !== null) return false;
   if (row?.is_spectrum && tile.id !== "seeing" && tile.id !== "transparency") return true;
-  // Stars give the defocus only where it stands out, whereas wavefront sensors measure it in every exposure.
-  const awaitsWavefront = row?.pipelines.length > 1 && isMeasured({ keys: ["wavefront_focus_offset_um"] });
-  if (tile.id === "focus") return !awaitsWavefront && (isSingleCcd || order.some((one) => one.version));
+  // Stars give the defocus only in some exposures. Its tile stays in the others, so that its neighbours do not move.
+  if (tile.id === "focus") return !isMeasured(tile) && (isSingleCcd || !camera.has_hexapod || isImported(row));
   return (tile.is_optional || isImported(row)) && !isMeasured(tile);
 }
 
@@ -252,6 +254,7 @@ function showMosaic() {
 
 function showPlane() {
   const cells = shown?.detectors ?? [];
+  plane.row = shown?.row;
   plane.faults = shown?.row.faults ?? {};
   plane.unread = new Set(shown?.row.not_read_out);
   menu.offer(cells, shown?.row.image_type);
@@ -321,6 +324,7 @@ function merge(update) {
   const before = menu.key;
   menu.offer(shown.detectors, shown.row.image_type);
   if (menu.key !== before) plane.quantity = menu.key ? quantityOf(menu.key, camera) : null;
+  plane.row = update.row;
   plane.faults = update.row.faults;
   plane.update(changed);
   drawLegend($("#legend"), shown.detectors, menu.key, plane.faults);

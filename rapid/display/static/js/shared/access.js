@@ -1,6 +1,7 @@
 // Changes over HTTP: the user's name, the token, and errors. Reading needs none of this.
 
 import { $, below, el, getJSON, keep, kept, RequestError, setText } from "./dom.js";
+import { namePerson } from "./people.js";
 import { askForChange } from "../widgets/change_dialog.js";
 
 const TOKEN = "rapid.token";
@@ -105,8 +106,8 @@ export async function showWho() {
   if (!facts) return;
   const enter = el("button", { type: "button", id: "enter-token", onclick: async () => { if (await askForToken()) await showWho(); } }, "Sign in");
   if (facts.may_change) {
-    const forget = el("button", { type: "button", onclick: () => { keep(TOKEN, ""); showWho(); } }, "Sign out");
-    const name = facts.principal === "token" ? [] : [" as ", el("b", {}, facts.principal)]; // a token need not have an owner
+    const forget = el("button", { type: "button", onclick: () => { keep(TOKEN, ""); keep(NAME, ""); showWho(); } }, "Sign out");
+    const name = facts.principal === "token" ? [] : [" as ", el("b", {}, namePerson(facts.principal))]; // a token need not have an owner
     box.replaceChildren(el("span", {}, "signed in", ...name), known ? forget : "");
   } else if (facts.ways.includes("token")) {
     box.replaceChildren(el("span", { class: "dim" }, "read only"), enter);

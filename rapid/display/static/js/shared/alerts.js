@@ -15,6 +15,7 @@ import { formatMinute, toNightTime } from "./simulated_clock.js";
  * @property {string} severity
  * @property {string} text
  * @property {string} action
+ * @property {string} title
  * @property {number | null} exposure_id
  * @property {number[]} exposures
  * @property {string} quantity
@@ -43,6 +44,9 @@ const HALF_A_DAY_MS = 43_200_000;
 /** @type {Record<string, string>} */
 const RESOLUTIONS = { corrected: "Withdrawn", expired: "Expired", not_observing: "Closed" };
 
+/** @type {Record<string, string>} The groups of causes whose keys are not the words of the banner. */
+const GROUP_NAMES = { transparency: "Cloud or lost light", image_quality: "Defocus or wide stars" };
+
 /** Tell all widgets of the page that alerts, silences or the state of the night have changed. */
 export const announceChange = () => document.dispatchEvent(new Event("alertschange"));
 
@@ -67,13 +71,15 @@ export function formatPeriod({ begun_at: start, over_at: end }) {
 }
 
 /**
- * Return a short name for the problem of a key such as "exposures: image_quality".
- * @param {string} key
+ * Return a short name for a problem: that of its cause in the banner, or else one for a key such as "exposures: tracking".
+ * @param {{key: string, title?: string}} problem
  */
-export function nameProblem(key) {
+export function nameProblem({ key, title }) {
+  if (title) return title;
   const [group, subject] = key.split(/: (.*)/s);
   if (group === "*") return "All alerts";
-  if (group === "exposures") return capitalize((subject ?? "poor exposures").replaceAll("_", " "));
+  if (group === "exposures")
+    return GROUP_NAMES[subject] ?? capitalize((subject ?? "poor exposures").replaceAll("_", " "));
   return capitalize(group.replaceAll("_", " ")) + (subject && !/^\d+$/.test(subject) ? ` (${subject})` : "");
 }
 

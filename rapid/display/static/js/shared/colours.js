@@ -1,7 +1,10 @@
 // The colours of maps. They avoid green, amber and red, which mean grades. The viewer also offers the usual colour maps.
 
+import { findRange } from "./limit_scale.js";
+
 const MAPS = {
   magnitude: "24396b 3a4c94 5f5fb0 8a76c2 b595d4",
+  limited: "16264d 1f3a73 29509a 3a6ab8 4f82cc a45cc4 c873d6 e48fe0 f6b3ea ffd9f6",
   signed: "62b4dc 3f7fae 2b3f63 7a62ac c08fd4",
   viridis:
     "440154 470d60 48186a 482374 472d7b 453781 424086 3e4989 3b528b 375b8d 33638d 2f6b8e 2c728e 297a8e 26828e 23898e 21918c " +
@@ -31,13 +34,18 @@ const LEAST_SPAN = 0.4; // least range as a fraction of the median, for numbers 
 
 /** The range of the values without a few outliers, and its colours. */
 export class ColourScale {
-  constructor(values, { scale = "sequential", nominal = null, range = null, map = "magnitude", better = "", fits = false } = {}) {
+  constructor(values, { scale = "sequential", nominal = null, range = null, map = "magnitude", better = "", fits = false, limit = 0 } = {}) {
     const sorted = values.filter(Number.isFinite).sort((a, b) => a - b);
     this.values = sorted;
     this.map = scale === "diverging" ? "signed" : map;
     this.better = better; // The lighter colour is the worse one, whichever way a number gets worse.
     if (!sorted.length) {
       [this.low, this.high] = [0, 1];
+      return;
+    }
+    if (limit > 0 && !fits && scale !== "diverging") {
+      // The hue changes at the limit, which is in the middle.
+      Object.assign(this, { limit, map: "limited", ...findRange(limit) });
       return;
     }
     const at = (fraction) => sorted[Math.round(fraction * (sorted.length - 1))];

@@ -41,7 +41,11 @@ const FACTS = [
 ];
 
 /** The columns of a file for one of the table: `begin` is TAI there, as everywhere in the data, so what the page shows stands beside it. */
-export const inFile = (column) => (column.key === "begin" ? [column, { key: "begin_utc", value: utcOf }] : [column]);
+export function inFile(column) {
+  // As in the API's file, `verdict` is the computed grade, and `grade` is the one that counts.
+  if (column.key === "verdict") return [{ key: "verdict", value: (row) => (row.computed ?? row.headline).mark }, { key: "grade", value: (row) => row.headline.mark }];
+  return column.key === "begin" ? [column, { key: "begin_utc", value: utcOf }] : [column];
+}
 
 /** Columns that a file has even if the table does not show them, at its end: scripts read them by name. */
 export const ALSO_IN_FILE = ["seq_num", "begin", "image_type", "physical_filter", "object_name", "reason", "state", "flag", "observed", "exposure_time_s", "airmass", "took_s", "file_name", "psf_fwhm_arcsec_median", "psf_e_median", "n_stars_median", "sky_level_e_median", "mean_e_median", "read_noise_median_electron_median"];

@@ -36,6 +36,7 @@ function isToldByPage({ id, trouble }) {
 function show(bar, alerts) {
   const [alert, ...others] = alerts.filter(({ silence }) => !silence);
   bar.hidden = !alert;
+  bar.toggleAttribute("data-empty", !alert);
   if (!alert) return;
   const { trouble } = alert;
   // An alert about exposures tells the start of the problem itself, which is before it was raised.
@@ -43,16 +44,12 @@ function show(bar, alerts) {
   bar.dataset.state = isCalling(alert) ? trouble.severity : "quiet";
   const isBrief = isToldByPage(alert);
   const nExposures = trouble.exposures.length > 1 ? `, ${trouble.exposures.length} exposures` : "";
-  const text = isBrief ? nameProblem(trouble.key) + nExposures : trouble.text;
+  const text = isBrief ? nameProblem(trouble) + nExposures : trouble.text;
   bar.toggleAttribute("data-brief", isBrief);
   bar.replaceChildren(
     el("b", {}, nameState(alert)),
     // An action must not stand above a good verdict, where somebody would follow it again.
-    el(
-      "span",
-      { class: "text" },
-      trouble.is_recovering ? `${nameProblem(trouble.key)}: back to normal for now.` : text,
-    ),
+    el("span", { class: "text" }, trouble.is_recovering ? `${nameProblem(trouble)}: back to normal for now.` : text),
     el("span", { class: "period" }, [period, describeResponse(alert)].filter(Boolean).join(", ")),
     trouble.is_recovering ? "" : makeAlertButtons(alert),
     el("a", { href: `/alerts/${alert.id}` }, isBrief ? "Open" : "Details"),

@@ -31,7 +31,7 @@ function askToSilence({ id, trouble }) {
   const send = () =>
     change("POST", `/api/alerts/${id}/silence`, { duration_s: Number(duration.value), reason: reason.value });
   askForChange({
-    title: `Silence: ${nameProblem(trouble.key)}`,
+    title: `Silence: ${nameProblem(trouble)}`,
     note: "Nobody is notified of this problem until the silence ends. Your name and the reason are recorded.",
     fields: [
       ["Duration", duration],
@@ -50,7 +50,9 @@ export function makeAlertButtons(alert) {
   return el(
     "span",
     { class: "alert-buttons" },
-    alert.seen_by && !alert.trouble.action ? "" : makeChangeButton("Acknowledge", "POST", `/api/alerts/${alert.id}/acknowledge`),
+    alert.seen_by && !alert.trouble.action
+      ? ""
+      : makeChangeButton("Acknowledge", "POST", `/api/alerts/${alert.id}/acknowledge`),
     alert.silence ? "" : el("button", { type: "button", onclick: () => askToSilence(alert) }, "Silence…"),
   );
 }
@@ -70,7 +72,7 @@ function makeCard(alert) {
     el(
       "div",
       { class: "text" },
-      el("a", { href: `/alerts/${alert.id}` }, nameProblem(trouble.key)),
+      el("a", { href: `/alerts/${alert.id}` }, nameProblem(trouble)),
       el("p", {}, trouble.text),
       el("p", { class: "dim" }, facts.filter(Boolean).join(" · ")),
     ),

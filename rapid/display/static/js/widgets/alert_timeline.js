@@ -37,17 +37,17 @@ export function makeAlertTimeline(alerts) {
 
   /** @param {Alert} alert */
   const makeBar = (alert) => {
-    const label = `${nameProblem(alert.trouble.key)}, ${nameState(alert).toLowerCase()}, ${formatPeriod(alert)}`;
+    const label = `${nameProblem(alert.trouble)}, ${nameState(alert).toLowerCase()}, ${formatPeriod(alert)}`;
     const state = { "data-severity": alert.trouble.severity, "data-resolved": Boolean(alert.over_at) };
     const bar = el("a", { href: `/alerts/${alert.id}`, title: label, "aria-label": label, ...state });
     const left = percent(startMs(alert));
     Object.assign(bar.style, { left: `${left}%`, width: `${percent(endMs(alert)) - left}%` });
     return bar;
   };
-  const names = [...new Set(alerts.toReversed().map((alert) => nameProblem(alert.trouble.key)))];
+  const names = [...new Set(alerts.toReversed().map((alert) => nameProblem(alert.trouble)))];
   const rows = names.flatMap((name) => [
     el("span", { class: "name" }, name),
-    el("div", { class: "track" }, alerts.filter((alert) => nameProblem(alert.trouble.key) === name).map(makeBar)),
+    el("div", { class: "track" }, alerts.filter((alert) => nameProblem(alert.trouble) === name).map(makeBar)),
   ]);
   const axis = el(
     "div",

@@ -48,6 +48,11 @@ class LatestContent {
     this.box = box;
   }
 
+  /** Remove content that would contradict the page while the next is loaded. */
+  clear() {
+    this.box.replaceChildren(placeholder("Loading…"));
+  }
+
   /** @param {() => HTMLElement[] | Promise<HTMLElement[]>} make */
   async fill(make) {
     const request = ++this.nRequests;
@@ -66,6 +71,7 @@ export class EvidencePanel {
   /** @type {?Evidence} */ evidence = null;
   /** @type {?string} The view that the user has chosen; it lasts until the cause changes. */ chosen = null;
   lastKind = "";
+  shownKind = "";
   key = "";
 
   /** @param {Camera} camera */
@@ -87,9 +93,11 @@ export class EvidencePanel {
   /** @param {?Exposure} exposure */
   async show(exposure) {
     const row = exposure?.row;
-    const key = `${row?.exposure_id} ${row?.version}`;
+    // Hindsight changes a verdict without a new version.
+    const key = JSON.stringify([row?.exposure_id, row?.version, row?.headline.word, row?.checks]);
     if (key === this.key) return;
-    Object.assign(this, { key, exposure, evidence: null });
+    if (row?.headline.mark !== this.exposure?.row.headline.mark) this.content.clear();
+    Object.assign(this, { key, exposure: exposure && { ...exposure }, evidence: null });
     this.actions.replaceChildren();
     if (!row?.version) {
       const text = row ? "Waiting for the verdict." : "No exposure yet.";
@@ -123,6 +131,8 @@ export class EvidencePanel {
       this.fwhmMap && row.headline.mark === "good" && typeof row.metrics.psf_fwhm_arcsec_median === "number";
     const usual = evidence.kind === "checks" && prefersStars ? "stars" : evidence.kind;
     const kind = [this.chosen, usual].find((name) => name && isAvailable(name)) ?? "checks";
+    if (kind !== this.shownKind) this.content.clear();
+    this.shownKind = kind;
     for (const button of this.buttons) {
       button.hidden = !isAvailable(button.value);
       button.setAttribute("aria-pressed", String(button.value === kind));

@@ -5,6 +5,7 @@ import { el, fit, getJSON, paintable, theme } from "../shared/dom.js";
 import { nameOf } from "../shared/exposure_names.js";
 import { describeFaults, outlineFault } from "../shared/fault_marks.js";
 import { enclose, fitFrame } from "../shared/focal_plane_frame.js";
+import { findLimit, findRange } from "../shared/limit_scale.js";
 import { shownNumber } from "../shared/percent.js";
 import { hasPixelScale } from "../shared/sizes.js";
 
@@ -12,6 +13,7 @@ import { hasPixelScale } from "../shared/sizes.js";
 /** @typedef {Rectangle & {detector_name: string, value: ?number}} Cell */
 
 const MIN_FWHM_SPAN = 0.3; // as a fraction of the median, so that a uniform field looks uniform
+const N_STOPS = 10;
 const MIN_LABELLED_CELL_EM = 3;
 const EXPIRED = "The values within the CCDs of this exposure have expired.";
 
@@ -60,7 +62,8 @@ const sortedValues = (cells) => cells.flatMap(({ value }) => (value === null ? [
  * @param {"fwhm" | "transparency"} quantity
  * @returns {Promise<HTMLElement[]>}
  */
-export async function makeFieldMap({ exposure_id: exposureId, faults }, quantity) {
+export async function makeFieldMap(row, quantity) {
+  const { exposure_id: exposureId, faults } = row;
   /** @type {{cells: Cell[], reference_id: ?number, has_expired_details: boolean}} */
   const map = await getJSON(`/api/exposures/${exposureId}/evidence/maps/${quantity}`);
   const { cells, reference_id: referenceId } = map;
@@ -74,15 +77,22 @@ export async function makeFieldMap({ exposure_id: exposureId, faults }, quantity
   }
   const [min, median, max] = [values[0], values[values.length >> 1], values[values.length - 1]];
   const margin = Math.max(MIN_FWHM_SPAN * median - (max - min), 0) / 2;
-  const [low, high] = isFwhm ? [min - margin, max + margin] : [0, 1.1];
-  const scale = Object.assign(new ColourScale(values), { low, high, better: isFwhm ? "smaller" : "larger" });
+  const limit = findLimit(row, isFwhm ? "psf_fwhm_arcsec" : quantity);
+  const scale = new ColourScale(values, { better: isFwhm ? "smaller" : "larger", limit });
+  const [ownLow, ownHigh] = isFwhm ? [min - margin, max + margin] : [0, 1.1];
+  const { low, high } = Object.assign(scale, limit ? findRange(limit) : { low: ownLow, high: ownHigh });
   /** @param {number} value */
   const format = (value) => shownNumber(value, { key: quantity, decimals: 2 });
   const [title, unit] = isFwhm ? ["FWHM", hasPixelScale() ? "″" : " px"] : ["Transparency", " %"];
   const spread = `${title} ${[...new Set([format(min), format(max)])].join(" to ")}${unit}`;
   const canvas = el("canvas", { role: "img", "aria-label": `Map of the field: ${spread}${describeFaults(faults)}` });
   paintable(canvas, () => draw(cells, scale, canvas, format, faults));
-  const gradient = [0, 0.25, 0.5, 0.75, 1].map((fraction) => `rgb(${scale.at(fraction).join(" ")})`).join(",");
+  const gradient = Array.from({ length: N_STOPS }, (_, at) => `rgb(${scale.at(at / (N_STOPS - 1)).join(" ")})`);
+  const caption = [
+    spread,
+    referenceId && `relative to ${nameOf(referenceId)}`,
+    limit && `limit ${format(limit)}${unit}`,
+  ];
   const bar = el("i", { style: `background: linear-gradient(90deg, ${gradient})` });
   return [
     el("div", { class: "fill" }, canvas),
@@ -93,7 +103,7 @@ export async function makeFieldMap({ exposure_id: exposureId, faults }, quantity
       bar,
       `${format(high)}${unit}${isFwhm ? " worse" : ""}`,
     ),
-    el("p", { class: "caption" }, referenceId ? `${spread}, relative to ${nameOf(referenceId)}` : spread),
+    el("p", { class: "caption" }, caption.filter(Boolean).join(", ")),
     ...(map.has_expired_details ? [el("p", { class: "caption" }, EXPIRED)] : []),
   ];
 }

@@ -2,6 +2,7 @@
 // Used for the newest exposure, for an exposure's page, and for other data arranged like the camera.
 
 import { ColourScale } from "../shared/colours.js";
+import { findLimit } from "../shared/limit_scale.js";
 import { el, fit, hideTip, paintable, showTip, theme } from "../shared/dom.js";
 import { describeFaults, outlineFault } from "../shared/fault_marks.js";
 import { shownValue } from "../shared/percent.js";
@@ -73,7 +74,7 @@ export class FocalPlane {
 
   rescale() {
     const values = [...this.cells.values()].map((cell) => this.valueOf(cell)).filter((value) => value !== null);
-    this.colours = new ColourScale(values, { ...this.quantity, fits: this.fits });
+    this.colours = new ColourScale(values, { ...this.quantity, fits: this.fits, limit: findLimit(this.row, this.quantity?.key) });
     this.onScale(this.colours, this.quantity, null);
     this.describe();
     this.paint();

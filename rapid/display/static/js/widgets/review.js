@@ -8,6 +8,14 @@ import { pluralize } from "../shared/titles.js";
 
 /** @import { ExposureRow } from "../shared/types.js" */
 
+/**
+ * @typedef {object} Grading
+ * @property {?object} entries Those that it has written into the night log; null until they are saved.
+ * @property {string} text
+ * @property {?number} [cursor] The cursor and the selection before it.
+ * @property {number[]} [selected]
+ */
+
 /** The number of exposures with an unsaved grade that are named. */
 const MAX_NAMED = 5;
 
@@ -50,7 +58,7 @@ export class Review {
   /** @type {ExposureRow[]} The exposures that pass the filters, in their order. */ rows = [];
   /** @type {Set<number>} */ selected = new Set();
   /** @type {?number} The exposure that the keys act on. */ cursor = null;
-  /** @type {{entries: object, text: string}[]} What can be undone, the latest last. */ done = [];
+  /** @type {Grading[]} What can be undone, the latest last. */ done = [];
   /** Changes are sent one after the other, so that fast keys keep their order. */ sending = Promise.resolve();
   /** The number of changes that the display has not confirmed yet. */ nSending = 0;
   /** @type {Map<number, string>} The names of the exposures whose last grade could not be saved. */ failed = new Map();
@@ -147,18 +155,24 @@ export class Review {
   grade(verdict) {
     const { targets } = this;
     if (!targets.length) return;
+    const subject = targets.length === 1 ? targets[0].short_name : pluralize(targets.length, "exposure");
+    const text = `${subject} graded ${verdict[0].toUpperCase()}${verdict.slice(1)}`;
+    /** @type {Grading} */
+    const grading = { entries: null, text, cursor: this.cursor, selected: [...this.selected] };
+    this.done.push(grading);
+
     // The cursor leaves what has been graded, so that the next key does not grade it again.
     const from = Math.max(this.position, 0);
     const nGradedAhead = this.rows.slice(from).findIndex((row) => !targets.includes(row));
     this.select([]);
     if (nGradedAhead > 0) this.move(nGradedAhead);
-    const subject = targets.length === 1 ? targets[0].short_name : pluralize(targets.length, "exposure");
-    const text = `${subject} graded ${verdict[0].toUpperCase()}${verdict.slice(1)}`;
+
     const body = { exposure_ids: targets.map((row) => row.exposure_id), verdict };
     this.send(async () => {
       try {
-        this.done.push({ entries: await changeAtOnce("POST", `${this.url}/grades`, body), text });
+        grading.entries = await changeAtOnce("POST", `${this.url}/grades`, body);
       } catch (error) {
+        this.done = this.done.filter((other) => other !== grading);
         for (const row of targets) this.failed.set(row.exposure_id, row.short_name);
         throw error;
       }
@@ -167,12 +181,22 @@ export class Review {
     });
   }
 
+  /** The cursor returns at once, because the next key may come before the display has answered. */
   undo() {
+    const last = this.done.pop();
+    if (last) {
+      this.cursor = last.cursor ?? this.cursor;
+      this.selected = new Set(last.selected);
+      this.listeners.onMove();
+    }
     this.send(async () => {
-      const last = this.done.at(-1);
-      if (!last) return "Nothing to undo";
-      await changeAtOnce("POST", `${this.url}/retractions`, last.entries);
-      this.done.pop();
+      if (!last?.entries) return "Nothing to undo";
+      try {
+        await changeAtOnce("POST", `${this.url}/retractions`, last.entries);
+      } catch (error) {
+        this.done.push(last);
+        throw error;
+      }
       return `Undone: ${last.text}`;
     });
   }
@@ -192,7 +216,7 @@ export class Review {
 
   rememberUndo() {
     try {
-      sessionStorage.setItem(this.undoKey, JSON.stringify(this.done));
+      sessionStorage.setItem(this.undoKey, JSON.stringify(this.done.filter(({ entries }) => entries)));
     } catch {
       // Without storage, undo lasts as long as the page.
     }

@@ -37,6 +37,7 @@ export class ScaleBar {
     if (colours.values[0] < colours.low) words[0] = `≤ ${words[0]}`;
     if (colours.values.at(-1) > colours.high) words[2] = `≥ ${words[2]}`;
     if (colours.better) words[1] = colours.better === "larger" ? "← worse" : "worse →";
+    if (colours.limit) words[1] = "limit";
     ["left", "center", "right"].forEach((align, at) => {
       context.textAlign = align;
       context.fillText(words[at], (at * width) / 2, height);

@@ -11,27 +11,22 @@ const REQUIREMENTS = { seeing: "image_quality", ellipticity: "ellipticity", tran
 const isLimitOf = (tile, { requirement }) => requirement === REQUIREMENTS[tile.id] || findMetricCheck({ [requirement]: true }, tile.keys);
 const SIGNS = { usable: "▲", bad: "✕" };
 
-/** Whether a number is within a site's own tolerance, or else within the verdict's limit; null if neither says more. */
+/** Whether a number is within the verdict's limit, and within a site's own tolerance; null if neither says more. */
 export function stateOf(tile, value, headline) {
   if (value === null) return null;
+  const missed = headline.missed.find((one) => isLimitOf(tile, one));
+  if (missed) return { state: missed.mark, text: `${SIGNS[missed.mark]} ${isPercent(tile) ? missed.text.replace(/[\d.]+/, (limit) => shownValue(Number(limit), tile)) : missed.text}` };
   if (tile.low !== null || tile.high !== null) {
     const out = (tile.low !== null && value < tile.low) || (tile.high !== null && value > tile.high);
     return out ? { state: "bad", text: "✕ out of tolerance" } : { state: "ok", text: "● ok" };
   }
-  const missed = headline.missed.find((one) => isLimitOf(tile, one));
-  if (missed) return { state: missed.mark, text: `${SIGNS[missed.mark]} ${isPercent(tile) ? missed.text.replace(/[\d.]+/, (limit) => shownValue(Number(limit), tile)) : missed.text}` };
   return tile.id === headline.cause && SIGNS[headline.mark] ? { state: headline.mark, text: `${SIGNS[headline.mark]} main cause` } : null;
 }
 
 export function showTile(box, tile, row, goals) {
   const value = firstOf(row?.metrics, tile.keys);
   const text = shownNumber(value, tile, Math.abs(value) < 10_000 ? tile.decimals : 0); // a tile has room for six characters
-  const span = $(".value span", box);
-  if (span.textContent !== text) {
-    span.textContent = text;
-    box.classList.remove("fresh");
-    requestAnimationFrame(() => box.classList.add("fresh"));
-  }
+  setText($(".value span", box), text);
   const unit = $(".value small", box);
   setText(unit, value === null ? "" : shownUnit(tile));
   unit.dataset.unit = tile.unit;
@@ -49,6 +44,7 @@ export function showTile(box, tile, row, goals) {
   if (judged?.state === "ok" || (judged && tile.id === "mount")) notes.unshift(judged.text);
   else if (judged) notes.splice(0, notes.length, judged.text);
   if (value === null) notes.unshift(!row ? "no exposure yet" : !(row.version || row.n_finished) ? "not processed yet" : row.headline.mark === "in_work" ? "not measured yet" : tile.needs && !row.is_spectrum && row.headline.mark !== "bad" ? `needs ${tile.needs}` : "not measured");
+  if (value !== null && row.checks[REQUIREMENTS[tile.id]]?.value === null) notes.unshift("not checked");
   if (value !== null && row.is_provisional) notes.push(`from ${row.n_finished} CCD${row.n_finished === 1 ? "" : "s"} so far`);
   setText(note, notes.join(" · "));
   note.title = note.textContent;

@@ -9,6 +9,13 @@ export const JUDGED = new Set(["good", "usable", "bad", "cannot_tell"]);
 
 const SIGNS = { good: "●", good_but: "◎", usable: "▲", bad: "✕", late: "▲", in_work: "◐" };
 const PAGE_TITLE = document.title;
+let titleOfVerdict = "";
+
+/** Without a connection, the grade in the tab's title may be out of date. */
+function showTitle() {
+  if (titleOfVerdict) document.title = document.body.dataset.link === "lost" ? `○ Offline · ${PAGE_TITLE}` : titleOfVerdict;
+}
+new MutationObserver(showTitle).observe(document.body, { attributeFilter: ["data-link"] });
 
 /** The qualifier stands below the grade, small: "Good (provisional)". */
 function showWord(node, { word, grade, qualifier }) {
@@ -34,7 +41,8 @@ export function showVerdict(headline, problem = null, row = null) {
   box.dataset.mark = headline.mark;
   box.dataset.soFar = headline.so_far ?? "";
   showWord($(".word", box), headline);
-  document.title = [`${SIGNS[markOf(headline)] ?? "○"} ${headline.word}`, row?.short_name, PAGE_TITLE].filter(Boolean).join(" · ");
+  titleOfVerdict = [`${SIGNS[markOf(headline)] ?? "○"} ${headline.word}`, row?.short_name, PAGE_TITLE].filter(Boolean).join(" · ");
+  showTitle();
   box.dataset.plain = String(headline.is_plain);
   setText($(".reason", box), headline.reason || (headline.mark === "good" && !headline.unchecked.length ? box.dataset.ifGood : ""));
   setText($(".advice", box), headline.advice);

@@ -73,6 +73,20 @@ function askToExclude(amplifiers, names, row, onDone) {
 }
 
 /**
+ * Return the amplifiers that no exclusion covers yet.
+ * @param {Component[]} amplifiers
+ */
+async function dropExcluded(amplifiers) {
+  /** @type {{exclusions: {detector_name: string, amp: ?string, is_active: boolean}[]}} */
+  const { exclusions } = await getJSON("/api/exclusions");
+  const active = exclusions.filter((exclusion) => exclusion.is_active);
+  return amplifiers.filter(
+    ({ detector_name: detector, amplifier }) =>
+      !active.some(({ detector_name: name, amp }) => name === detector && (amp ?? amplifier) === amplifier),
+  );
+}
+
+/**
  * Return the buttons for an exposure; there are none if nothing can be done from here.
  * @param {Evidence} evidence
  * @param {ExposureRow} row
@@ -87,6 +101,8 @@ export function makeActions({ components, amplifier_names: names, focus_correcti
   const label = amplifiers.length === 1 ? "Exclude this amplifier…" : `Exclude ${amplifiers.length} amplifiers…`;
   const exclude = el("button", { type: "button", id: "exclude-amplifiers" }, label);
   const showDone = () => Object.assign(exclude, { disabled: true, textContent: "Excluded" });
-  exclude.addEventListener("click", () => askToExclude(amplifiers, names, row, showDone));
+  const remaining = dropExcluded(amplifiers).catch(() => amplifiers);
+  remaining.then(({ length }) => length || showDone());
+  exclude.addEventListener("click", async () => askToExclude(await remaining, names, row, showDone));
   return [...buttons, exclude];
 }
