@@ -12,8 +12,7 @@ TIMEOUT_S = 900
 
 def stack_with_siril(folder: Path) -> Path:
     """Stack a folder of `--by-target`, and return the result."""
-    section = (ROOT / "docs/howto/morning_after.md").read_text().partition("### Stack several nights with Siril")[2]
-    script = section.split("```")[1].partition("\n")[2]
+    script = (ROOT / "docs/examples/stack_with_siril.sh").read_text()
     with tempfile.TemporaryDirectory() as home:
         environment = os.environ | {"HOME": home, "TMPDIR": home, "OMP_WAIT_POLICY": "passive"}
         options = {"env": environment, "capture_output": True, "text": True, "timeout": TIMEOUT_S}

@@ -17,7 +17,7 @@ def test_a_tutorial_gives_what_it_promises(tmp_path, name):
 @pytest.mark.slow("starts the whole system from a shell, as in production")
 @pytest.mark.usefixtures("with_plots")
 def test_the_readme_leads_to_a_verdict_and_every_missing_picture_has_a_reason(tmp_path):
-    (lines,) = shell_blocks("README.md")
+    lines, replay_lines = shell_blocks("README.md")
     user = Newcomer(tmp_path)
     (tmp_path / "data/raws").mkdir(parents=True)
     (raw,) = write_small_camera(tmp_path / "data/raws", n=1)
@@ -26,6 +26,7 @@ def test_the_readme_leads_to_a_verdict_and_every_missing_picture_has_a_reason(tm
         user.is_forking = True
         user.repeat("rapid status", until=r"Verdict on \S+.*: ")
         assert "psf_fwhm_arcsec" in user.type("rapid process /data/raws/*.fits")
+        assert "agree" in user.type(replay_lines)
         whole = raw.read_bytes()
         (tmp_path / "data/raws/cut.fits").write_bytes(whole[:100_000])
         (tmp_path / "data/raws/raw.fits.tmp").write_bytes(whole)
