@@ -1,14 +1,16 @@
 """Tests of when the demo takes its next exposure, and of checking its verdicts against the truth."""
 
+import numpy as np
 import pytest
 
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.definitions.camera.store import load_camera
-from replay.demo import MAX_EXPOSURES_IN_PROGRESS, NIGHTS, may_expose
+from replay.demo import MAX_EXPOSURES_IN_PROGRESS, NIGHTS, may_expose, write_binned_camera
 from replay.demo_truth import CLEAR, CLOUD, DEAD_AMPS, DEFOCUS, correct_focus, expect_verdicts, find_mismatches
 from replay.playing.progress import ExposureProgress, NightProgress
 from replay.simulated.plan import load_plan
+from replay.simulated.render import Renderer
 from replay.simulated.telescope import trace_star_rays
 
 
@@ -88,3 +90,18 @@ def test_the_drift_of_the_small_telescope_blurs_stars_as_its_focal_ratio_says():
     camera, worst = load_camera(plan.camera), max(plan.exposures(), key=lambda one: one.causes.focus_offset_um)
     diameter_arcsec = 2 * trace_star_rays(worst, camera, camera.detectors[0])[0].max()
     assert diameter_arcsec == pytest.approx(0.48 / 6.8 * 60, rel=0.03)  # [mm] over the focal ratio, at 60″ per mm
+
+
+@pytest.mark.slow("renders a CCD")
+def test_the_flat_with_which_a_demo_begins_removes_the_patchwork_of_the_amplifiers(tmp_path):
+    plan = load_plan(NIGHTS / "demo.yaml").model_copy(update={"camera": str(write_binned_camera(tmp_path))})
+    camera, flat = load_camera(plan.camera), next(one for one in plan.exposures() if one.image_type == "flat")
+    renderer, detector = Renderer(camera, plan.seed), camera.detectors[0]
+    master, (counts, _) = renderer.render_master_flat(flat, detector), renderer.render(flat, detector)
+
+    levels, responses = [], []
+    for amp, pixels, truth in zip(detector.amps, counts, renderer.get_truth(detector).amps, strict=True):
+        levels.append(amp.gain * (np.median(pixels[amp.data.slices]) - truth.bias_level_adu))
+        responses.append(np.median(master[amp.trimmed.slices]))
+    assert np.std(np.log(levels)) > 0.005
+    assert np.std(np.log(np.divide(levels, responses))) < 0.001

@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 from typer.testing import CliRunner
 
+from payloads.verdict.actions import REPEATED_SUFFIX
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import Features
 from rapid.cli import app
@@ -108,6 +109,7 @@ def test_every_message_is_recorded_unless_its_cause_has_a_test_file():
     )
     kinds = [kind for kind in CauseKind if not Path(__file__).with_name(f"test_{kind}.py").exists()]
     messages = {(kind.value, variant) for kind in kinds for variant in kind.spec.messages}
+    messages -= {message for message in messages if message[1].endswith(REPEATED_SUFFIX)}  # See test_recurrence.py.
     messages -= {tuple(name.split(".")) for name in SERIES}
     assert messages - {(cause["kind"], cause["variant"]) for cause in causes} == set()
 

@@ -1,0 +1,92 @@
+"""The display shows a fault, holds still, and keeps track of who is looking at what."""
+
+import csv
+from datetime import UTC, datetime
+
+import pytest
+from playwright.sync_api import expect
+
+from payloads.verdict.verdict import Judgement
+from rapid.stores.nightlog.store import NightLog
+from tests.integration.rapid.display import test_review
+from tests.integration.rapid.display.stage import DAY_OBS, TOKEN
+from tests.integration.rapid.display.test_alert_bar import BAD, raise_alerts
+from tests.integration.rapid.display.test_review import FIRST, expose, read_grades
+
+pytestmark = pytest.mark.browser
+
+stage, url = test_review.stage, test_review.url
+
+READ_COLOURS = """async ([good, bad]) => {
+  const { ColourScale } = await import("/static/js/shared/colours.js");
+  const { findLimit } = await import("/static/js/shared/limit_scale.js");
+  const read = async (id) => {
+    const { row } = await (await fetch(`/api/exposures/${id}`)).json();
+    const value = row.metrics.psf_fwhm_arcsec_median;
+    const scale = new ColourScale([value], { limit: findLimit(row, "psf_fwhm_arcsec") });
+    return [row.headline.mark, scale.at(scale.fraction(value))];
+  };
+  return [await read(good), await read(bad)];
+}"""
+
+
+@pytest.mark.parametrize("width", [390, 1920])
+def test_an_alert_moves_no_button_and_has_the_words_of_the_banner(open_page, stage, url, width):
+    page = open_page(url, width=width)
+    expect(page.locator("#night-state button")).to_be_visible()
+    button = page.locator("#verdict")
+    top = button.bounding_box()["y"]
+    long_text = BAD.model_copy(update={"key": "disk", "text": "The disk is nearly full. " * 12})
+    for problem, words in ((BAD.model_copy(update={"title": "Defocus"}), "Defocus"), (long_text, "The disk")):
+        raise_alerts(stage, problem)
+        expect(page.locator("#alerts")).to_contain_text(words)
+        expect(page.get_by_role("button", name="Acknowledge")).to_be_in_viewport(ratio=1)
+        assert button.bounding_box()["y"] == top
+
+
+def test_a_bad_exposure_has_another_colour_than_a_good_one(open_page, stage, serve):
+    expose(stage, 13, 2.3)
+    page = open_page(serve(stage.settings))
+    (good, (good_red, *_)), (bad, (bad_red, *_)) = page.evaluate(READ_COLOURS, [FIRST + 2, FIRST + 13])
+    assert (good, bad) == ("good", "bad")
+    assert bad_red - good_red > 150
+
+
+def test_undo_returns_to_its_frame_even_before_the_grade_is_saved(open_page, stage, url):
+    page = open_page(f"{url}/night/{DAY_OBS}#token={TOKEN}")
+    expect(page.locator("#count")).to_have_text("12")
+    for key in ("ArrowDown", "b", "z", "u"):
+        page.keyboard.press(key)
+    expect(page.locator("#review output")).to_have_text("000012 graded Usable")
+    assert read_grades(stage) == {12: "usable"}
+
+    expect(page.locator("tbody tr").first).to_contain_text("observer override")
+    with page.expect_download() as download:
+        page.locator("#csv").click()
+    first_row = next(csv.DictReader(download.value.path().read_text().splitlines()))
+    assert (first_row["verdict"], first_row["grade"]) == ("good", "usable")
+
+
+def test_a_link_signs_in_an_open_tab_and_signing_out_forgets_the_name(open_page, url):
+    page = open_page(f"{url}/log")
+    for name in ("Ann", "Ben"):
+        expect(page.locator("#who")).to_contain_text("read only")
+        page.goto(f"{url}/log#token={TOKEN}")
+        expect(page.locator("#who")).to_contain_text("signed in")
+        page.locator("#comment-text").fill(f"The note of {name}.")
+        page.get_by_role("button", name="Save").click()
+        page.locator("#token-name").fill(name)
+        page.locator("#token-name").press("Enter")
+        expect(page.locator("#entries article", has_text=f"The note of {name}.").locator("b")).to_have_text(name)
+        expect(page.locator("#who b")).to_have_text(name)
+        page.get_by_role("button", name="Sign out").click()
+
+
+def test_the_notes_lead_the_handover_and_grades_without_one_are_folded(open_page, stage, url):
+    log, now = NightLog(stage.results.engine), datetime.now(UTC)
+    log.grade("LATISS", {FIRST + 1: None}, Judgement.BAD, author="ann", now=now, text="The dome leaks.")
+    log.grade("LATISS", dict.fromkeys(range(FIRST + 2, FIRST + 7)), Judgement.USABLE, author="ann", now=now)
+    page = open_page(f"{url}/log/{DAY_OBS}")
+    expect(page.locator("#handover section").first).to_contain_text("The dome leaks.")
+    expect(page.locator("#grades summary")).to_have_text("5 grades without a note")
+    expect(page.locator("#entries article:visible")).to_have_count(1)

@@ -1,0 +1,113 @@
+"""An acknowledged order is new only if it differs by more than its error, or if it has been carried out."""
+
+from datetime import timedelta
+
+import pytest
+
+from payloads.verdict.verdict import Cause, Evidence, Verdict
+from rapid.alerts.exposures import AlertExposure
+from rapid.alerts.monitor import AlertMonitor
+from rapid.reports.handover import make_handover
+from rapid.reports.page import render_handover
+from rapid.stores.alerts.night_state import NightState, NightStateChange
+from rapid.stores.alerts.store import AlertStore
+from tests.integration.rapid.publish.alerts.conftest import CAMERA, START, make_judged_summary
+
+
+def make_defocus(move_um, *further_causes):
+    advice = f"Move the camera hexapod by {move_um:+} µm."
+    offset = Evidence(what="Focus offset", value=-move_um, error=3, unit="µm")
+    cause = Cause(kind="focus", variant="move", text="Defocus", advice=advice, evidence=(offset,))
+    return Verdict(judgement="bad", reason="Defocus.", advice=advice, causes=(cause, *further_causes))
+
+
+class Watch:
+    """The packaged rules and the store of alerts during a night."""
+
+    def __init__(self, rules, results):
+        self.monitor = AlertMonitor(CAMERA, rules, now=START)
+        self.store = AlertStore(results.engine)
+        self.summaries = []
+        self.now = START
+
+    def expose(self, verdict, **info):
+        self.now += timedelta(seconds=40)
+        summary = make_judged_summary(len(self.summaries) + 1, "g", at=self.now, info=info, verdict=verdict)
+        self.summaries.append(summary)
+        self.monitor.add_exposure(AlertExposure.from_summary(summary), now=self.now)
+        self.monitor.update_readings()
+        self.decide()
+
+    def decide(self):
+        problems = self.monitor.decide(self.now)
+        self.store.reconcile(CAMERA.name, problems, now=self.now, resolutions=self.monitor.engine.resolutions)
+
+    def set_night(self, state):
+        self.monitor.set_night(NightStateChange(state=state, at=self.now, by="ann"))
+        self.decide()
+
+    def acknowledge(self):
+        self.store.acknowledge(CAMERA.name, 1, by="ann", now=self.now)
+
+    @property
+    def alerts(self):
+        return self.store.of_night(CAMERA, 20251120)
+
+    @property
+    def problem(self):
+        return self.store.get(CAMERA.name, 1).as_shown().problem
+
+    def hand_over(self):
+        handover = make_handover(CAMERA, self.summaries, self.summaries, alerts=self.alerts, exclusions=[], entries=[])
+        return render_handover(handover, link_to=None)
+
+
+@pytest.fixture
+def watch(read, results):
+    """Return a night whose first exposure has ordered a move of +60 µm, which is acknowledged."""
+    watch = Watch(read("").alerts, results)
+    watch.expose(make_defocus(60), focus_z_mm=1.0)
+    assert [(order.code, order.value) for order in watch.problem.orders] == [("move_hexapod", 60)]
+    watch.acknowledge()
+    return watch
+
+
+def test_another_measurement_is_no_new_order_even_when_the_alert_gets_serious(watch):
+    for move_um in (61, 57, 64):
+        watch.expose(make_defocus(move_um), focus_z_mm=1.002)
+        assert watch.problem.action == ""
+    assert (watch.problem.severity, watch.problem.title) == ("serious", "Defocus")
+
+
+@pytest.mark.parametrize(("move_um", "focus_z_mm"), [(90, 1.0), (-60, 1.0), (61, 1.06)])
+def test_a_different_order_or_one_after_the_move_is_new_until_it_is_acknowledged(watch, move_um, focus_z_mm):
+    watch.expose(make_defocus(move_um), focus_z_mm=focus_z_mm)
+    assert watch.problem.action == make_defocus(move_um).advice
+
+    watch.acknowledge()
+    watch.expose(make_defocus(move_um + 1), focus_z_mm=focus_z_mm)
+    assert watch.problem.action == ""
+
+
+def test_a_further_action_does_not_bring_the_move_back(watch):
+    dome = Cause(kind="dark_part", variant="edge", text="Shadow", advice="Check.", evidence=[{"what": "", "value": 1}])
+    watch.expose(make_defocus(61, dome), focus_z_mm=1.0)
+    assert watch.problem.text.endswith("was “Move the camera hexapod by +61 µm.” Action: Check.")
+
+
+def test_ending_the_night_keeps_an_unsolved_problem_in_the_handover(watch):
+    watch.set_night(NightState.ENDED)
+    assert not any(alert.is_open for alert in watch.alerts)
+    assert "Defocus." in watch.hand_over()
+
+    watch.set_night(NightState.OBSERVING)
+    watch.expose(Verdict(judgement="good"))
+    watch.set_night(NightState.ENDED)
+    assert "Defocus." not in watch.hand_over()
+
+
+@pytest.mark.parametrize(("reason", "n_alerts"), [("pair_15_filter_change_close_loop", 0), ("pair_15", 1)])
+def test_the_closed_loop_after_a_filter_change_raises_no_alert(read, results, reason, n_alerts):
+    watch = Watch(read("").alerts, results)
+    watch.expose(make_defocus(60), reason=reason)
+    assert len(watch.alerts) == n_alerts
