@@ -24,6 +24,8 @@ class FocusPoint:
         Whether its header says that it belongs to a focus sweep.
     group
         The GROUPID of a labelled exposure.
+    announces_more
+        Whether its header announces further exposures of the sweep.
     """
 
     exposure_id: int
@@ -39,6 +41,7 @@ class FocusPoint:
     field: int = 0
     is_labelled: bool = False
     group: str | None = None
+    announces_more: bool = False
 
     @property
     def size(self) -> float | None:

@@ -260,6 +260,8 @@ class CauseKind(StrEnum):
          "sweep": Message("Focus sweep at {current}: {result}", explains=(TIME,), role=Role.SWEEP),
          "sweep_open": Message("Focus sweep at {current}: {result}", "If the sweep has ended, extend it to {side} positions.",
                                explains=(TIME,), role=Role.SWEEP),
+         "sweep_short": Message("Focus sweep at {current}: {result}", "Extend the sweep to {side} positions.",
+                                explains=(TIME,), role=Role.SWEEP),
          "sweep_best": Message("Focus sweep at {current}: {result}", Advice.SET_FOCUSER,
                                explains=(TIME,), role=Role.SWEEP)},
         explains=(FWHM, ELLIPTICITY), is_always_reported=True, group=WIDTH, role=Role.DECLARED)

@@ -108,6 +108,7 @@ def read_focus_points(records: Sequence[Features], setup: ExposureSetup | None =
                 field=field,
                 is_labelled=own.image_type == ImageType.FOCUS,
                 group=own.sweep_group,
+                announces_more=own.is_sweep_unfinished,
             )
         )
     return points

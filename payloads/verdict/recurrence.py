@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable
 from itertools import islice
 
-from payloads.verdict.actions import DECISIONS, REPEATED_SUFFIX, Advice
+from payloads.verdict.actions import DECISIONS, N_REMEMBERED, REPEATED_SUFFIX, Advice
 from payloads.verdict.grades import Judgement
 from payloads.verdict.models import Cause
 from payloads.verdict.verdict import Verdict
@@ -15,7 +15,7 @@ ReadEarlier = Callable[[], Iterable[Verdict]]
 def decide_conditional_actions(verdict: Verdict, read_earlier: ReadEarlier) -> Verdict:
     """Return a verdict in which no action waits for a condition that the earlier exposures have met.
 
-    Such an action becomes an order. If the exposure is Good in spite of the lasting fault, it is dropped instead.
+    Such an action becomes an order. If the exposure is Good in spite of a lasting fault, it is dropped instead.
     """
     recurring = [cause for cause in verdict.causes_to_correct if _is_condition_met(cause, read_earlier)]
     if not recurring:
@@ -45,7 +45,8 @@ def _calls_for(verdict: Verdict, advice: Advice) -> bool:
 
 
 def _decide(cause: Cause, judgement: Judgement) -> Cause:
-    if judgement is Judgement.GOOD:
+    decision = DECISIONS[cause.message.action]
+    is_sporadic = decision.n_earlier == N_REMEMBERED  # The next such fault may spoil its exposure.
+    if judgement is Judgement.GOOD and not is_sporadic:
         return cause.model_copy(update={"advice": ""})
-    advice = DECISIONS[cause.message.action].advice
-    return cause.model_copy(update={"variant": f"{cause.variant}{REPEATED_SUFFIX}", "advice": advice.value})
+    return cause.model_copy(update={"variant": f"{cause.variant}{REPEATED_SUFFIX}", "advice": decision.advice.value})

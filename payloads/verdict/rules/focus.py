@@ -155,8 +155,14 @@ def find_deliberate_defocus(signals: Signals) -> Finding | None:
         values["result"] = f"best focus is at {unit.format(best.best_focus_mm, best.total_error_mm)}"
         values["position"] = unit.format(best.best_focus_mm)
     is_last = point is sweep.points[-1] and not signals.setup.is_sweep_unfinished
-    has_action = is_last and len(sweep.points) >= MIN_SWEEP_POINTS
-    variant = "sweep" if not has_action else "sweep_open" if best is None else "sweep_best"
+    if not is_last or len(sweep.points) < MIN_SWEEP_POINTS:
+        variant = "sweep"
+    elif best is not None:
+        variant = "sweep_best"
+    elif sweep.points[-2].announces_more:  # This exposure does not, so the sweep has ended.
+        variant = "sweep_short"
+    else:
+        variant = "sweep_open"
     return Finding(variant, evidence, values)
 
 
