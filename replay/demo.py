@@ -49,7 +49,7 @@ from rapid.system.camera_definitions import save_definition
 from rapid.system.running_system import write_running_settings
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
-from replay.demo_flats import store_earlier_flats
+from replay.demo_masters import store_earlier_masters
 from replay.demo_start import DemoStart
 from replay.demo_truth import correct_focus, expect_verdicts, find_mismatches
 from replay.playing.progress import ExposureProgress, NightProgress
@@ -379,7 +379,7 @@ class Demo:
             running = {"camera": camera, "raws": self.settings.raws, "redis_url": self.supervisor.redis_url}
             stack.enter_context(write_running_settings(self.settings.data, running))
             if self.is_builtin_night:  # The roles are still starting.
-                store_earlier_flats(self.simulator, CalibStore(self.settings.calibs, self._results))
+                store_earlier_masters(self.simulator, CalibStore(self.settings.calibs, self._results))
             try:
                 is_complete = self._play()
             except KeyboardInterrupt:

@@ -7,8 +7,8 @@ from rapid.alerts.exposures import AlertExposure
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.stores.alerts.models import Order
 
-MIN_MOVED_FRACTION = 0.5
-"""Fraction of an ordered move from which it counts as made. A hexapod also follows the elevation, in smaller steps."""
+MAX_REMAINING_FRACTION = 0.5
+"""Fraction of an ordered move by which the position may miss it. A hexapod also moves to follow the elevation."""
 
 
 def note_carried_out(order: Order, exposures: Iterable[AlertExposure], focuser_unit_mm: float) -> Order:
@@ -40,4 +40,4 @@ def _is_carried_out(action: Action, ordering: AlertExposure, later: AlertExposur
     ordered_mm = action.value / 1000.0
     if action.code == Advice.SET_FOCUSER.code:
         ordered_mm = action.value * focuser_unit_mm - before_mm
-    return abs(after_mm - before_mm) > MIN_MOVED_FRACTION * abs(ordered_mm)
+    return abs(after_mm - before_mm - ordered_mm) < MAX_REMAINING_FRACTION * abs(ordered_mm)

@@ -464,18 +464,25 @@ class Renderer:
                 stack[index] += _make_bias_jumps(stack.shape[1])[:, None]
         return stack, stars
 
-    def render_master_flat(self, exposure: PlannedExposure, detector: Detector) -> NDArray[np.float32]:
-        """Return the master flat that many flats would give for an exposure, with the nominal gains and the mean 1."""
+    def render_masters(
+        self, exposure: PlannedExposure, detector: Detector
+    ) -> tuple[NDArray[np.float32], NDArray[np.float32]]:
+        """Return the master bias [electron] and the master flat for an exposure, without noise and for the nominal gains.
+
+        The bias has only the rise along the rows. The flat is 1 on the optical axis, so that all CCDs are on one scale.
+        """
         truth = self.get_truth(detector)
         response_offsets = _draw_offsets(make_rng(truth.pattern_seed, detector.id, 4), detector.height, detector.width)
         flat = np.empty((detector.height, detector.width), dtype=np.float32)
         self._expose(flat, exposure, detector, flat[:0], response_offsets, level_e=1.0, dark_e=0.0)
 
         flat[:, truth.bad_columns] *= BAD_COLUMN_RESPONSE
+        bias = np.empty_like(flat)
         for amp, electronics in zip(detector.amps, truth.amps, strict=True):
             flat[amp.trimmed.slices] *= amp.gain / electronics.gain
-        flat /= flat.mean()
-        return flat
+            rise_e = np.linspace(0.0, amp.gain * electronics.bias_slope_adu, amp.data.width, endpoint=False)
+            bias[amp.trimmed.slices] = rise_e[::-1] if amp.flip_x else rise_e
+        return bias, flat
 
     def _expose(
         self,

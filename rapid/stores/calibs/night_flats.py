@@ -1,7 +1,7 @@
 """Say which flats the exposures of a night have got, and why not the newest if that is so."""
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.calib_keys import calib_key
@@ -37,24 +37,27 @@ def describe_night_flats(results: ResultsStore, camera: Camera, summaries: Itera
         flats = results.calibs(camera.name, kind="flat", detector=detector, physical_filter=key, state=None)
         if flats:
             subject = f"exposures in {key}{place}" if key else f"exposures{place}"
-            applied = _describe_applied([result for result, _ in exposures], flats, day_obs, subject=subject)
-            sentences.append(f"{applied}{_explain_newest(results, exposures, flats)}.")
+            names = _name_flats(flats, day_obs)
+            applied = _describe_applied([result for result, _ in exposures], names, day_obs, subject=subject)
+            explanation = _explain_newest(results, exposures, flats)
+            for calib_id, name in names.items():
+                explanation = explanation.replace(calib_id, name)
+            sentences.append(f"{applied}{explanation}.")
     return sentences
 
 
-def _describe_applied(
-    exposures: Sequence[DetectorResult], flats: Sequence[CalibRecord], day_obs: int, *, subject: str
-) -> str:
+def _name_flats(flats: Sequence[CalibRecord], day_obs: int) -> dict[str, str]:
+    """Return the words for each flat, by its id."""
+    words_by_night = {None: "an imported flat", day_obs: "the flat of that night"}
     nights = {flat.calib_id: _find_night(flat) for flat in flats}
+    return {calib_id: words_by_night.get(night, f"the flat of {night}") for calib_id, night in nights.items()}
 
-    def name(calib_id: str | None) -> str:
-        if calib_id is None:
-            return "no flat"
-        if (night := nights.get(calib_id)) is None:
-            return "a flat that was built elsewhere"
-        return f"the flat of {'that night' if night == day_obs else night}"
 
-    counts = Counter(name(result.provenance.calibs.get("flat")) for result in exposures)
+def _describe_applied(
+    exposures: Sequence[DetectorResult], names: Mapping[str, str], day_obs: int, *, subject: str
+) -> str:
+    applied = (result.provenance.calibs.get("flat") for result in exposures)
+    counts = Counter(names.get(calib_id, "another flat") if calib_id else "no flat" for calib_id in applied)
     if len(counts) == 1:
         return f"On {day_obs}, the {subject} got {min(counts)}"
     parts = (f"{count} got {flat}" for flat, count in counts.most_common())
@@ -74,7 +77,7 @@ def _explain_newest(
         for use in explain_calibs(CalibChooser(results), result, summary.metadata, max_per_kind=None, kinds=("flat",)):
             if use.calib_id == newest.calib_id:
                 extent = "not applied" if len(lacking) == len(exposures) else "not applied to all"
-                return f"; the newest flat was {extent}, because {use.reason}".removesuffix(".")
+                return f"; {newest.calib_id} was {extent}, because {use.reason}".removesuffix(".")
     return ""
 
 

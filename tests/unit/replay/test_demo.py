@@ -97,7 +97,7 @@ def test_the_flat_with_which_a_demo_begins_removes_the_patchwork_of_the_amplifie
     plan = load_plan(NIGHTS / "demo.yaml").model_copy(update={"camera": str(write_binned_camera(tmp_path))})
     camera, flat = load_camera(plan.camera), next(one for one in plan.exposures() if one.image_type == "flat")
     renderer, detector = Renderer(camera, plan.seed), camera.detectors[0]
-    master, (counts, _) = renderer.render_master_flat(flat, detector), renderer.render(flat, detector)
+    (_, master), (counts, _) = renderer.render_masters(flat, detector), renderer.render(flat, detector)
 
     levels, responses = [], []
     for amp, pixels, truth in zip(detector.amps, counts, renderer.get_truth(detector).amps, strict=True):

@@ -49,7 +49,7 @@ def test_a_bad_exposure_has_another_colour_than_a_good_one(open_page, stage, ser
     page = open_page(serve(stage.settings))
     (good, (good_red, *_)), (bad, (bad_red, *_)) = page.evaluate(READ_COLOURS, [FIRST + 2, FIRST + 13])
     assert (good, bad) == ("good", "bad")
-    assert bad_red - good_red > 150
+    assert bad_red - good_red > 120
 
 
 def test_undo_returns_to_its_frame_even_before_the_grade_is_saved(open_page, stage, url):

@@ -30,7 +30,7 @@ def test_a_sweep_has_no_action_while_its_header_announces_more_exposures(group_s
 def test_a_sweep_that_ends_as_announced_before_best_focus_is_to_be_extended(is_announced, beginning):
     records = []
     for index in range(4):
-        setup = {"image_type": "focus", "focus_position_mm": 0.1 * index}
+        setup = {"image_type": "focus", "focus_position_mm": 0.1 * index, "focuser_unit": ("mm", 1.0)}
         setup["is_sweep_unfinished"] = is_announced and index < 3
         records.append(make_features(index, fwhm=math.hypot(2.0, 1.5 * (index - 6)), setup=setup))
     assert judge_last(records).advice.startswith(beginning)

@@ -4,7 +4,7 @@ import { findRange } from "./limit_scale.js";
 
 const MAPS = {
   magnitude: "24396b 3a4c94 5f5fb0 8a76c2 b595d4",
-  limited: "16264d 1f3a73 29509a 3a6ab8 4f82cc a45cc4 c873d6 e48fe0 f6b3ea ffd9f6",
+  limited: "16264d 1f3a73 29509a 3a6ab8 4f82cc a85ac0 bb60c8 cb69cd d875d1 e385d4",
   signed: "62b4dc 3f7fae 2b3f63 7a62ac c08fd4",
   viridis:
     "440154 470d60 48186a 482374 472d7b 453781 424086 3e4989 3b528b 375b8d 33638d 2f6b8e 2c728e 297a8e 26828e 23898e 21918c " +

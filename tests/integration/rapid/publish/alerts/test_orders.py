@@ -73,8 +73,8 @@ def watch(read, results):
 
 
 def test_another_measurement_is_no_new_order_even_when_the_alert_gets_serious(watch):
-    for move_um in (61, 57, 64):
-        watch.expose(make_defocus(move_um), focus_z_mm=1.002)
+    for move_um, focus_z_mm in ((61, 1.002), (57, 0.94), (64, 1.3)):  # The hexapod follows the elevation.
+        watch.expose(make_defocus(move_um), focus_z_mm=focus_z_mm)
         assert watch.problem.action == ""
     assert (watch.problem.severity, watch.problem.title) == ("serious", "Defocus")
 
