@@ -90,3 +90,14 @@ def test_the_notes_lead_the_handover_and_grades_without_one_are_folded(open_page
     expect(page.locator("#handover section").first).to_contain_text("The dome leaks.")
     expect(page.locator("#grades summary")).to_have_text("5 grades without a note")
     expect(page.locator("#entries article:visible")).to_have_count(1)
+
+
+@pytest.mark.parametrize(("calibs", "label"), [({}, "no flat"), ({"flat": "flat-1"}, "corrected")])
+def test_an_image_without_a_flat_says_so(open_page, stage, url, calibs, label):
+    result = stage.make_detector_result(0, FIRST + 12, "quicklook")
+    provenance = result.provenance.model_copy(update={"calibs": calibs})
+    stage.results.put_result(result.model_copy(update={"provenance": provenance}))
+    page = open_page("about:blank", may_complain=True)
+    with page.expect_response(f"**/api/exposures/{FIRST + 12}/detectors/0"):
+        page.goto(url)
+    expect(page.locator("#kinds button").first).to_have_text(label)

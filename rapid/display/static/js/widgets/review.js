@@ -63,6 +63,7 @@ export class Review {
   /** The number of changes that the display has not confirmed yet. */ nSending = 0;
   /** @type {Map<number, string>} The names of the exposures whose last grade could not be saved. */ failed = new Map();
   /** Whether the selection is being collected with X, so that it stays while the cursor moves. */ isCollecting = false;
+  /** @type {number[]} The selection that Undo has restored. The outcome already gives its size. */ restored = [];
   outcome = "";
 
   /**
@@ -160,6 +161,7 @@ export class Review {
     /** @type {Grading} */
     const grading = { entries: null, text, cursor: this.cursor, selected: [...this.selected] };
     this.done.push(grading);
+    this.restored = [];
 
     // The cursor leaves what has been graded, so that the next key does not grade it again.
     const from = Math.max(this.position, 0);
@@ -186,7 +188,8 @@ export class Review {
     const last = this.done.pop();
     if (last) {
       this.cursor = last.cursor ?? this.cursor;
-      this.selected = new Set(last.selected);
+      this.restored = last.selected ?? [];
+      this.selected = new Set(this.restored);
       this.listeners.onMove();
     }
     this.send(async () => {
@@ -225,7 +228,9 @@ export class Review {
   /** What is selected or was done last, and what is not saved. */
   get status() {
     const parts = [];
-    if (this.selected.size) parts.push(`${this.selected.size} selected`);
+    const isRestored =
+      this.restored.length === this.selected.size && this.restored.every((id) => this.selected.has(id));
+    if (this.selected.size && !isRestored) parts.push(`${this.selected.size} selected`);
     if (this.nSending) parts.push(`Saving ${pluralize(this.nSending, "change")}…`);
     if (!parts.length) parts.push(this.outcome);
     if (this.failed.size) {
