@@ -26,7 +26,7 @@ def test_the_readme_leads_to_a_verdict_and_every_missing_picture_has_a_reason(tm
         user.is_forking = True
         user.repeat("rapid status", until=r"Verdict on \S+.*: ")
         assert "psf_fwhm_arcsec" in user.type("rapid process /data/raws/*.fits")
-        assert "agree" in user.type(replay_lines)
+        assert "night.zip: 1 exposure, 1 raw" in user.type(replay_lines)  # The check exits with 0 only if they agree.
         whole = raw.read_bytes()
         (tmp_path / "data/raws/cut.fits").write_bytes(whole[:100_000])
         (tmp_path / "data/raws/raw.fits.tmp").write_bytes(whole)
