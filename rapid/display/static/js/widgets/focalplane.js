@@ -266,7 +266,7 @@ export class FocalPlane {
         context.setLineDash([2, 3]);
         context.strokeRect(x + 0.5, y + 0.5, w - 1, h - 1);
       });
-      if (size > 60) label(context, look, look.dim, place, null, ...inner);
+      if (size > 44) label(context, look, look.dim, place, null, ...inner);
       return;
     }
     const value = this.valueOf(cell);
@@ -288,7 +288,7 @@ export class FocalPlane {
       });
       mark(context, look, cell.state, ...inner);
     }
-    if (size > 60) {
+    if (size > 44) {
       const word = cell.state === "finished" ? (this.quantity ? shownValue(value, this.quantity) : "") : cell.state;
       label(context, look, ink, place, word, ...inner);
     }
