@@ -145,7 +145,7 @@ class _RawSearch:
 
 
 def _grade_exposures(
-    stores: Stores, nights: str | None, *, target: str | None, sky_only: bool
+    stores: Stores, nights: str | None, *, target: str | None, sky_only: bool | None
 ) -> "list[GradedExposure]":
     from payloads.night.targets import is_of_target
     from rapid.cli.night_settling import warn_of_unprocessed

@@ -137,9 +137,9 @@ class NightReport(NightDigest):
         if n_incomplete := self.n_failed + self.n_partial:
             warnings.append(f"Results are missing for {pluralize(n_incomplete, 'exposure')}.")
         if self.kept:
-            names = join_with_and([self.names[exposure_id] for exposure_id in self.kept][:MAX_ALERTS_NAMED])
-            count = pluralize(len(self.kept), "exposure")
-            warnings.append(f"Earlier results are kept for {count}, such as {names}. {next(iter(self.kept.values()))}")
+            examples = join_with_and([self.names[exposure_id] for exposure_id in self.kept][:MAX_ALERTS_NAMED])
+            count, reason = pluralize(len(self.kept), "exposure"), next(iter(self.kept.values()))
+            warnings.append(f"Earlier results are kept for {count}, such as {examples}. {reason}")
         if self.quarantined:
             warnings.append(
                 f"{pluralize(len(self.quarantined), 'file')} could not be used, such as {self.quarantined[0]}"
