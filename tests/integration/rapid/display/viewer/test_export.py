@@ -18,6 +18,7 @@ from rapid.display.settings import DisplayOptions
 from tests.integration.rapid.display.viewer import simulated_night as sky
 from tests.integration.rapid.display.viewer.helpers import CCD_API_PATH, TOKEN, read_colours, true_offset
 from tests.integration.rapid.display.viewer.page_reading import (
+    find_viewer_centre,
     read_card,
     save_screenshot,
     wait_until_drawn,
@@ -61,6 +62,20 @@ def test_a_mark_reaches_a_waiting_script_and_other_pages(night, address, open_vi
         timeout=TIMEOUT_S,
     )
     assert (response.status_code, response.json()["error"]["field"]) == (422, "y")
+
+
+def test_a_mark_is_sent_before_a_name_is_given(address, open_viewer):
+    page, other = open_viewer(), open_viewer()
+    view = page.url
+    page.goto(f"{address}/alerts#token={TOKEN}")
+    expect(page).not_to_have_url(re.compile(TOKEN))
+    page.goto(view)
+    wait_until_drawn(page).mouse.move(*find_viewer_centre(page))
+
+    page.keyboard.press("x")
+
+    expect(other).to_have_url(re.compile("marks=94,"))
+    expect(page.locator("#token-name")).to_be_hidden()
 
 
 def test_without_the_cameras_angle_no_offset_is_offered(address, open_viewer):
