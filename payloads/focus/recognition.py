@@ -53,6 +53,8 @@ MIN_STEP_TO_JITTER = 5.0
 
 Stop = Sequence[FocusPoint]
 """Successive exposures at one position."""
+Move = tuple[Stop, Stop]
+"""The stops before and after a move of the focuser."""
 
 
 @dataclass(frozen=True)
@@ -137,7 +139,8 @@ def find_sweeps(points: Sequence[FocusPoint]) -> list[Sweep]:
         if series[0].is_labelled:
             sweeps += _split_into_passes(stops)
         else:
-            sweeps += [sweep for chain in _find_chains(stops) for sweep in _find_in_chain(chain, chain)]
+            for chain in _find_chains(stops):
+                sweeps += _find_in_chain(chain, _list_idle_moves(chain))
     return sweeps
 
 
@@ -188,26 +191,40 @@ def _join(stops: Sequence[Stop]) -> Sweep:
     return Sweep(tuple(point for stop in stops for point in stop))
 
 
-def _find_in_chain(stops: Sequence[Stop], chain: Sequence[Stop]) -> list[Sweep]:
+def _list_idle_moves(chain: Sequence[Stop]) -> list[Move]:
+    """Return the moves that may be temperature compensation. Those of another sweep, even unfinished, change the stars."""
+    moves: list[Move] = []
+    for start, end in _list_passes(chain):
+        stops = chain[start : end + 1]
+        sizes = [size for stop in stops if (size := _measure_size(stop))]
+        if not sizes or max(sizes) < MIN_SIZE_RANGE * min(sizes):
+            moves += pairwise(stops)
+    return moves
+
+
+def _find_in_chain(stops: Sequence[Stop], idle_moves: Sequence[Move]) -> list[Sweep]:
     """Return the sweeps in a part of a chain of short stops.
 
     A pass in one direction that brackets best focus is a sweep of its own, so that later corrections do not join its fit.
     """
     for start, end in _list_passes(stops):
-        sweeps = _find_by_step_size(stops[start : end + 1], chain)
+        sweeps = _find_by_step_size(stops[start : end + 1], idle_moves)
         if any(sweep.best for sweep in sweeps):
-            return [*_find_by_step_size(stops[:start], chain), *sweeps, *_find_in_chain(stops[end + 1 :], chain)]
-    return _find_by_step_size(stops, chain)
+            # A sweep in the opposite direction may begin where this one has ended.
+            repeated = [point for point in stops[end] if point not in sweeps[-1].points]
+            later = [repeated, *stops[end + 1 :]] if 0 < len(repeated) < len(stops[end]) else stops[end + 1 :]
+            return [*_find_by_step_size(stops[:start], idle_moves), *sweeps, *_find_in_chain(later, idle_moves)]
+    return _find_by_step_size(stops, idle_moves)
 
 
-def _find_by_step_size(stops: Sequence[Stop], chain: Sequence[Stop]) -> list[Sweep]:
+def _find_by_step_size(stops: Sequence[Stop], idle_moves: Sequence[Move]) -> list[Sweep]:
     whole = _trim_jumps(stops)
     steps = [abs(move) for move in _list_moves(whole)]
     if len(steps) < MIN_SWEEP_POINTS - 1:
         return []
-    if max(steps) <= MAX_STEP_RANGE * min(steps) and _is_sweep(whole, chain):
+    if max(steps) <= MAX_STEP_RANGE * min(steps) and _is_sweep(whole, idle_moves):
         return [_make_sweep(whole)]
-    return [_make_sweep(part) for part in _split_by_step_size(stops) if _is_sweep(part, chain)]
+    return [_make_sweep(part) for part in _split_by_step_size(stops) if _is_sweep(part, idle_moves)]
 
 
 def _split_into_series(points: Sequence[FocusPoint]) -> list[list[FocusPoint]]:
@@ -293,7 +310,7 @@ def _measure_size(stop: Stop) -> float | None:
     return statistics.median(sizes) if sizes else None
 
 
-def _is_sweep(stops: Sequence[Stop], chain: Sequence[Stop]) -> bool:
+def _is_sweep(stops: Sequence[Stop], idle_moves: Sequence[Move]) -> bool:
     measured = [(stop[0].position, size) for stop in stops if (size := _measure_size(stop))]
     if len(stops) > MAX_POSITIONS or len(measured) < 2 or not _has_enough_positions(stops):
         return False
@@ -302,7 +319,7 @@ def _is_sweep(stops: Sequence[Stop], chain: Sequence[Stop]) -> bool:
     sizes = [size for _, size in sorted(measured)]
     size_range = max(sizes[0], sizes[-1]) / min(sizes)
     min_range = MIN_SIZE_RANGE if len(sizes) >= MIN_GENTLE_POSITIONS else MIN_SHORT_SIZE_RANGE
-    if _resembles_compensation(stops, chain):
+    if _resembles_compensation(stops, idle_moves):
         min_range = UNAMBIGUOUS_SIZE_RANGE
     if size_range < min_range or not _has_one_minimum(sizes):
         return False
@@ -353,12 +370,12 @@ def _has_one_minimum(sizes: Sequence[float]) -> bool:
     return n_disturbed <= len(sizes) // 8
 
 
-def _resembles_compensation(stops: Sequence[Stop], chain: Sequence[Stop]) -> bool:
+def _resembles_compensation(stops: Sequence[Stop], idle_moves: Sequence[Move]) -> bool:
     """Return whether the exposures are long, the moves follow the temperature, or many similar moves surround them."""
     step = statistics.median(abs(move) for move in _list_moves(stops))
     others = [
         abs(second[0].position - first[0].position)
-        for first, second in pairwise(chain)
+        for first, second in idle_moves
         if not stops[0][0].exposure_id <= first[0].exposure_id < stops[-1][0].exposure_id
     ]
     n_similar = sum(step / MAX_NEXT_STEP_RATIO <= other < MIN_JUMP_RATIO * step for other in others)

@@ -264,7 +264,7 @@ class TableOutput(GradeOutput):
             needs_limit = not _is_explained_by_columns(verdict)
             reason = summarise_reason(verdict, with_numbers=needs_limit) or row["cause"]
             titles = [cause.title for cause in verdict.causes_to_correct]
-            problem = titles if titles and not needs_limit else reason
+            problem = titles if titles and not needs_limit and not verdict.is_in_sweep else reason
             if problem == self._last_problem:
                 reason = min(reason, f"{titles[0]}, as above." if titles else "As above.", key=len)
             self._last_problem = problem

@@ -85,6 +85,15 @@ def test_any_kind_of_sweep_gives_the_best_focus(offsets):
     assert abs(sweep.best.best_focus_mm - BEST) < 2 * sweep.best.total_error_mm < DEPTH / 2
 
 
+@pytest.mark.parametrize("offsets", [(-160, -80, 0, 80, 160), (-120, -90, -60, -30, 0, 30, 60, 90, 120)])
+@pytest.mark.parametrize(("direction", "n_between"), [(1, 0), (1, 1), (-1, 0)])
+def test_sweeps_are_not_taken_for_temperature_compensation_around_each_other(offsets, direction, n_between):
+    telescope, n = Telescope().sweep(offsets).expose(*[BEST] * n_between), len(offsets)
+    for offset in offsets[::direction]:
+        assert telescope.expose(BEST + offset).list_sweeps()[0] == (0, n)
+    assert telescope.list_sweeps() == [(0, n), (n + n_between, n)]
+
+
 def test_an_exposure_after_a_sweep_is_an_ordinary_one():
     telescope = Telescope().sweep().expose(BEST + 250)
     assert telescope.list_sweeps() == [(0, 7)]
