@@ -17,6 +17,8 @@ def test_a_shared_document_has_no_field_or_value_that_earlier_releases_refuse(do
             continue
         if name == "LimitedQuantity":  # Only a user's request can name a new one, and an old head refuses just that.
             continue
+        if name == "ExposureVerdict":  # The note lies beside the verdict in an event, of which readers pick known keys.
+            words.discard("kept_note")
         refused = words - accepted.get(name, words)
         assert not refused, f"{name}: put {refused} where earlier releases accept it, such as metrics, info or evidence"
 

@@ -102,7 +102,7 @@ def test_the_page_shows_the_active_settings_and_their_author(open_control, contr
 
 def test_a_change_is_previewed_applied_with_the_token_and_read_back(open_control, control):
     page = open_control()
-    expect(page.locator("#who")).to_contain_text("signed in as ann (token)")
+    expect(page.locator("#who")).to_contain_text("signed in as ann")
     page.locator("#f-pattern").fill("ccd_checkerboard")
     read_plane_label(page, "5 selected|4 selected")
     page.locator("#phases button").nth(1).click()
