@@ -16,6 +16,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.simulated_clock import ClockReading, list_clock_readings, to_night_time
 from rapid.stores.alerts.models import Alert, Resolution, Severity
+from rapid.stores.alerts.night_state import NightState, NightStateChange, NightStateStore
 from rapid.stores.alerts.store import start_of_observing_day
 from rapid.stores.exclusions.models import Exclusion
 from rapid.stores.exclusions.store import ExclusionStore
@@ -68,6 +69,9 @@ class Handover(ReportModel):
     median_transparency: float | None = None
     min_transparency: Measurement | None = None
     notes: list[LogEntry] = Field(default_factory=list, description="Entries of the night log that have a text.")
+    stops: list[NightStateChange] = Field(
+        default_factory=list, description="The pauses and the end of the night, if a reason was given."
+    )
     clock_readings: list[ClockReading] = Field(default_factory=list, exclude=True)
 
     def format_time(self, time: datetime, pattern: str = "%H:%M") -> str:
@@ -101,6 +105,21 @@ def read_exclusions(
     ]
 
 
+def read_stops(
+    store: NightStateStore, camera: Camera, day_obs: int, exposures: Sequence[ExposureSummary], *, now: datetime
+) -> list[NightStateChange]:
+    """Return the pauses and the end of a night that have a reason, oldest first."""
+    start = start_of_observing_day(camera, day_obs)
+    readings = list_clock_readings(summary.info for summary in exposures)
+    since = readings[0].computer if readings else start
+    return [
+        change
+        for change in store.between(camera.name, since, now)
+        if change.at and change.reason and change.state is not NightState.OBSERVING
+        if start <= to_night_time(change.at, readings) < start + timedelta(days=1)
+    ]
+
+
 def make_handover(
     camera: Camera,
     exposures: Sequence[ExposureSummary],
@@ -109,6 +128,7 @@ def make_handover(
     alerts: Sequence[Alert],
     exclusions: Sequence[Exclusion],
     entries: Sequence[LogEntry],
+    stops: Sequence[NightStateChange] = (),
 ) -> Handover:
     """Return the handover of a night.
 
@@ -141,6 +161,7 @@ def make_handover(
         unsolved_alerts=_list_unsolved(alerts, exposures),
         clock_readings=list_clock_readings(summary.info for summary in exposures),
         exclusions=list(exclusions),
+        stops=list(stops),
         patterns=_list_pattern_periods(exposures),
         focus_position_mm=_last(
             _measurements(sky_exposures, lambda summary: as_finite_float(summary.info.get("focus_z_mm")))

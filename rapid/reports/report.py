@@ -23,9 +23,10 @@ from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
 from rapid.judging.hindsight import Hindsight
 from rapid.reports.corrections import observer_verdicts
-from rapid.reports.handover import make_handover, read_exclusions
+from rapid.reports.handover import make_handover, read_exclusions, read_stops
 from rapid.reports.report_models import FailureCount, MissingReport, NightReport, Regraded
 from rapid.stores.alerts.models import Alert
+from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.models import collect_flags
@@ -88,6 +89,7 @@ def night_report(
             statistic.physical_filter = "no filter"
     alerts = [_word_for_later(alert) for alert in AlertStore(results.engine).of_night(camera, day_obs)[::-1]]
     exclusions = read_exclusions(ExclusionStore(results.engine), camera, day_obs, night.exposures, now=now)
+    stops = read_stops(NightStateStore(results.engine), camera, day_obs, night.exposures, now=now)
     return NightReport(
         **dict(digest),
         camera=camera.name,
@@ -110,7 +112,7 @@ def night_report(
         hindsight_problem=hindsight.problem,
         alerts=alerts,
         handover=make_handover(
-            camera, night.exposures, summaries, alerts=alerts, exclusions=exclusions, entries=comments
+            camera, night.exposures, summaries, alerts=alerts, exclusions=exclusions, entries=comments, stops=stops
         ),
         counts=count_exposures(night.exposures),
         quality=quality_statistics,

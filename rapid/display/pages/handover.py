@@ -10,8 +10,9 @@ from rapid.display.live.archive import NightArchive
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.pages.routes import DayParameter, PageRenderer, page_router, read_day
 from rapid.errors import StoreError
-from rapid.reports.handover import Handover, make_handover, read_exclusions
+from rapid.reports.handover import Handover, make_handover, read_exclusions, read_stops
 from rapid.reports.page import render_handover
+from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
@@ -41,6 +42,7 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
                 alerts=alerts,
                 exclusions=read_exclusions(ExclusionStore(engine), camera, day_obs, main_pipeline_summaries, now=now),
                 entries=NightLog(engine).entries(camera.name, day_obs=day_obs),
+                stops=read_stops(NightStateStore(engine), camera, day_obs, main_pipeline_summaries, now=now),
             )
 
         return await reader.query_results(read_handover)

@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from payloads.measured import as_finite_float
 from payloads.verdict.causes import SHAPE_GROUPS
 from payloads.verdict.formatting import format_names
+from payloads.verdict.grades import Judgement
 from payloads.verdict.models import CauseKind
 from rapid.definitions.camera.geometry import detector_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector
@@ -69,6 +70,7 @@ def decide_evidence(
     return EvidenceView(
         kind=kind,
         checks=list(verdict.checks),
+        graded_causes=[cause for cause in actionable_causes if cause.grade in {Judgement.USABLE, Judgement.BAD}],
         components=components,
         component_names=_name_components(components),
         amplifier_names=_name_components(component for component in components if component.amplifier),

@@ -4,7 +4,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from payloads.verdict.verdict import Check
+from payloads.verdict.verdict import Cause, Check
 from rapid.documents import NoExtraFieldsModel
 
 
@@ -49,6 +49,9 @@ class EvidenceView(NoExtraFieldsModel):
 
     kind: EvidenceKind
     checks: list[Check]
+    graded_causes: list[Cause] = Field(
+        default_factory=list, description="The causes that lower the grade whatever the checks say."
+    )
     components: list[Component]
     component_names: str = Field(default="", description='The components in short: "R22_S12 C00–C07".')
     amplifier_names: str = Field(default="", description="The same without whole CCDs.")

@@ -1,6 +1,7 @@
 """The observer's pages on three screens: layout, timeline, evidence with its actions, and the handover."""
 
 import re
+from datetime import timedelta
 
 import httpx
 import pytest
@@ -10,7 +11,8 @@ from pydantic import SecretStr
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, Verdict
 from rapid.stores.alerts.models import AlertCondition
-from rapid.stores.alerts.store import AlertStore
+from rapid.stores.alerts.night_state import NightStateChange, NightStateStore
+from rapid.stores.alerts.store import AlertStore, start_of_observing_day
 from rapid.stores.nightlog.store import NightLog
 from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, make_jpeg
@@ -19,6 +21,7 @@ from tests.support.waiting import TIMEOUT_S
 pytestmark = pytest.mark.browser
 FIRST = DAY_OBS * 100_000
 CLOUD, DEFOCUS, SWEEP, DEAD_AMPLIFIER = 3, 5, 6, 8
+HALF_DAY = timedelta(hours=12)
 
 
 def make_verdict(kind: CauseKind | None, fwhm: float, transparency: float, **fields) -> Verdict:
@@ -145,6 +148,23 @@ def test_the_evidence_follows_the_cause_and_its_actions_work(open_page, url):
         expect(shown).to_have_text(view)
     expect(page.locator("#copy-offset")).to_be_hidden()
     expect(page.locator("#verdict .advice")).to_be_empty()
+
+
+def test_the_checks_show_a_cause_that_is_bad_by_itself(open_page, stage, url):
+    write_summary(stage, DEAD_AMPLIFIER + 1, verdict=make_verdict(CauseKind.DEAD_AMPS, 0.8, 0.98, grade=Judgement.BAD))
+    page = open_page(f"{url}/?exposure={FIRST + DEAD_AMPLIFIER + 1}")
+    expect(page.locator("table.checks [data-mark=bad]")).to_have_text([CauseKind.DEAD_AMPS.value])
+
+
+def test_the_handover_gives_the_reason_for_ending_this_night_only(stage, url):
+    store, midnight = NightStateStore(stage.results.engine), start_of_observing_day(stage.camera, DAY_OBS) + HALF_DAY
+    for at, reason in ((midnight, "Focuser <broken>"), (midnight + 2 * HALF_DAY, "Humidity")):
+        store.put(stage.camera.name, NightStateChange(state="ended", reason=reason, by="ann", at=at))
+
+    for path in (f"/handover/{DAY_OBS}", f"/night/{DAY_OBS}/report"):
+        html = httpx.get(url + path, timeout=TIMEOUT_S).text
+        assert "Focuser &lt;broken&gt;" in html
+        assert "Humidity" not in html
 
 
 @pytest.mark.parametrize("url", [DEFOCUS], indirect=True)

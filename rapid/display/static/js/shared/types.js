@@ -83,6 +83,7 @@
  * @typedef {object} Evidence
  * @property {string} kind
  * @property {{requirement: string, title: string, value: ?number, limit: number, is_upper: boolean, unit: string, judgement: string, source: string}[]} checks
+ * @property {{text: string, grade: string}[]} graded_causes
  * @property {Component[]} components
  * @property {string} component_names
  * @property {string} amplifier_names

@@ -20,11 +20,11 @@ const hasStars = (row) => row.is_sky && !row.is_spectrum && !isImported(row);
 const placeholder = (text) => el("p", { class: "placeholder" }, text);
 
 /**
- * @param {Evidence["checks"]} checks
+ * @param {Evidence} evidence
  * @param {Camera["goals"]} goals
  */
-function makeCheckTable(checks, goals) {
-  if (!checks.length) return [placeholder("No limits apply to this exposure.")];
+function makeCheckTable({ checks, graded_causes: causes }, goals) {
+  if (!checks.length && !causes.length) return [placeholder("No limits apply to this exposure.")];
   /** @param {Evidence["checks"][number]} check */
   const describeGoal = (check) =>
     goals[check.requirement] ? `, goal ${levelOf(goals[check.requirement].value, check)}` : "";
@@ -36,7 +36,10 @@ function makeCheckTable(checks, goals) {
       el("td", { class: "num" }, checkedValue(check), el("small", {}, limitOf(check), describeGoal(check))),
     ),
   );
-  return [el("div", { class: "scroll", tabindex: 0 }, el("table", { class: "checks" }, lines))];
+  const faults = causes.map(({ text, grade }) =>
+    el("tr", {}, el("th", { scope: "row", colspan: 2 }, el("span", { class: "mark", "data-mark": grade }, text))),
+  );
+  return [el("div", { class: "scroll", tabindex: 0 }, el("table", { class: "checks" }, faults, lines))];
 }
 
 /** Fills a box with the result of the latest request only, whatever the order of the responses. */
@@ -139,7 +142,7 @@ export class EvidencePanel {
     }
     if (kind === "stars") return makeStarStamps(exposure.row.exposure_id);
     if (kind === "transparency" || kind === "fwhm") return makeFieldMap(row, kind);
-    if (kind === "checks") return makeCheckTable(evidence.checks, this.camera.goals);
+    if (kind === "checks") return makeCheckTable(evidence, this.camera.goals);
     const mosaic = mosaicOf(exposure.products);
     return makeComponentMap(evidence, this.camera, mosaic ? productUrl(exposure.products[mosaic]) : null);
   }
