@@ -68,7 +68,9 @@ class LossNight:
         ]
         events = [*each_round * self._n_rounds, (self._deliver_calibs, "bias"), (self._reject_calib,)]
         self._rng.shuffle(events)
-        events = [(self._expose, None), (self._expose, None), *events, (self._deliver_calibs, "dark")]
+        # One result is then kept for the bias, and must keep its mark when its batch is restored for the dark.
+        first = [(self._expose, None), (self._expose, None), (self._lose_raw, "deleted")]
+        events = [*first, *events, (self._empty_redis,), (self._deliver_calibs, "dark")]
 
         with (
             self.system.running("--redis", "", popen=ForkedProcess),
