@@ -323,7 +323,7 @@ class _Client:
     def next_verdict(
         self, exposure_id: int | str | None = None, *, timeout_s: float = 600.0
     ) -> RedisOperation[ExposureVerdict]:
-        """Wait for the verdict (quality grade) on the next exposure, or on a given one, which may exist already.
+        """Wait for the verdict (quality grade) on the next exposure, or for the newest one on a given exposure.
 
         An exposure that is retaken under the same id does not count as the next one. A provisional verdict, for which
         CCDs are still missing, is returned only at the timeout.

@@ -47,26 +47,26 @@ def wait_for_verdict(
 ) -> RedisOperation[ExposureVerdict | None]:
     """Return the verdict on an exposure, or on the next one, and wait for it if necessary.
 
-    A provisional verdict, for which detectors are still missing, is returned only after the timeout. The result is None if
-    there is no verdict by then.
+    Of several versions, the newest is returned. A provisional verdict, for which detectors are still missing, is returned
+    only after the timeout. The result is None if there is no verdict by then.
     """
-    deadline, provisional = time.monotonic() + timeout_s, None
+    deadline = time.monotonic() + timeout_s
+    newest: ExposureVerdict | None = None
     last_event_id = "0" if exposure_id is not None else (yield from read_newest_id(f"{prefix}events"))
+    is_final = False
     while True:
-        wait_s = max(deadline - time.monotonic(), 0.0)
-        entries = yield from follow_stream(f"{prefix}events", last_event_id, timeout_s=wait_s, limit=500)
+        wait_s = 0.0 if is_final else max(deadline - time.monotonic(), 0.0)
+        entries = yield from follow_stream(f"{prefix}events", last_event_id, timeout_s=wait_s, limit=PAGE_SIZE)
         if not entries:
-            return provisional
-        for event_id, fields in entries:
-            last_event_id = event_id.decode()
-            for event in decode_events(event_id, fields):
-                verdict = get_verdict(event)
-                if verdict is not None and (
-                    verdict.version == 1 if exposure_id is None else verdict.exposure_id == exposure_id
-                ):
-                    if not verdict.is_provisional:
-                        return verdict
-                    exposure_id, provisional = verdict.exposure_id, verdict
+            return newest
+
+        last_event_id = entries[-1][0].decode()
+        events = (event for event_id, fields in entries for event in decode_events(event_id, fields))
+        for verdict in filter(None, map(get_verdict, events)):
+            if verdict.version == 1 if exposure_id is None else verdict.exposure_id == exposure_id:
+                exposure_id, newest, is_final = verdict.exposure_id, verdict, not verdict.is_provisional
+        if is_final and len(entries) < PAGE_SIZE:
+            return newest
 
 
 def read_summary_event(prefix: str, key: BatchKey) -> RedisOperation[Event | None]:

@@ -189,6 +189,17 @@ def test_a_script_gets_a_provisional_verdict_only_at_its_timeout(stage):
         assert client.next_verdict(2026112000001, timeout_s=TIMEOUT_S).word == "Bad"
 
 
+def test_a_script_gets_the_newest_version_of_a_verdict(stage):
+    stage.post(1, gather_timeout_ms=1)
+    stage.finish(range(4))
+    gather(stage, Verdict(judgement=Judgement.GOOD))
+    stage.finish(range(4, 9))
+    gather(stage, blurred())
+    with RapidClient(stage.settings.redis_url, stage.camera.name) as client:
+        verdict = client.next_verdict(2026112000001, timeout_s=TIMEOUT_S)
+    assert (verdict.version, verdict.word) == (2, "Bad")
+
+
 def test_a_script_waits_for_the_next_verdict_or_gets_an_existing_one(stage):
     with RapidClient(stage.settings.redis_url, stage.camera.name) as client, ThreadPoolExecutor(1) as pool:
         stage.post(1)
