@@ -16,6 +16,8 @@ class PluginDestination(ResultsDestination):
         self._guard = Guard(f"destination {name}", make_plugin)
         try:
             self._plugin: ResultsDestination = self._guard.call(make_plugin)
+            if not hasattr(self._plugin, "name"):
+                self._plugin.name = name
             self.name, self.run, self.outbox = self._plugin.name, self._plugin.run, self._plugin.outbox
         except Exception as error:
             raise report_unusable(DESTINATIONS, name, f"it cannot be made: {error}") from error
