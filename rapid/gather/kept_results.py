@@ -7,6 +7,7 @@ therefore also includes the stored results that the queue no longer lists. Those
 from collections.abc import Sequence
 
 from rapid.board.dispatch.models import GatherJob
+from rapid.definitions.exposure.times import as_utc
 from rapid.stores.results.models import (
     NOT_REDONE,
     UNSETTLED,
@@ -30,6 +31,17 @@ def keep_results(gather_job: GatherJob, results: Sequence[DetectorResult]) -> Ga
             "results": gather_job.results | kept,
         }
     )
+
+
+def keep_marks(gather_job: GatherJob, results: Sequence[DetectorResult], previous: ExposureSummary) -> GatherJob:
+    """Return a gather job in which kept results are still marked. A batch that was restored lists them as finished."""
+    statuses = {
+        result.detector: previous.detectors[result.detector]
+        for result in results
+        if result.detector in previous.not_redone.keys() & gather_job.finished
+        if result.finished_at and previous.gathered_at and as_utc(result.finished_at) < as_utc(previous.gathered_at)
+    }
+    return gather_job.model_copy(update={"detectors": gather_job.detectors | statuses})
 
 
 def _describe_kept(new_job: DetectorStatus | None) -> DetectorStatus:

@@ -15,7 +15,7 @@ from payloads.focal_plane.field import field_metrics
 from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
 from payloads.measured import FAILURE_PREFIX
 from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
-from rapid.board.dispatch.models import GatherJob
+from rapid.board.dispatch.models import PROMPT, GatherJob
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
@@ -23,7 +23,7 @@ from rapid.errors import RapidError, Retry
 from rapid.gather.additions import copy_products
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import summarise
-from rapid.gather.kept_results import find_unchanged, keep_results
+from rapid.gather.kept_results import find_unchanged, keep_marks, keep_results
 from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_draw
 from rapid.gather.verdict import add_verdict
 from rapid.stores.products.naming import summary_key
@@ -98,6 +98,10 @@ class SummaryMaker:
             gather_job = _add_stored_metrics(gather_job, stored_results)
             summary = summarise(gather_job, run=gather_job.batch.run)
 
+        for previous in self._list_marked_predecessor(summary):
+            gather_job = keep_marks(gather_job, stored_results, previous)
+            summary = summarise(gather_job, run=gather_job.batch.run)
+
         earlier: list[ExposureSummary] = []
         if summary.version > 1 and any(result.detector not in gather_job.finished for result in stored_results):
             earlier = self._results.earlier_versions(summary)
@@ -108,6 +112,14 @@ class SummaryMaker:
         if earlier and (unchanged := find_unchanged(summary, detector_results, earlier)):
             return self._repeat(unchanged, summary)
         return self._complete(summary, detector_results, start_s=start_s)
+
+    def _list_marked_predecessor(self, summary: ExposureSummary) -> list[ExposureSummary]:
+        """Return the previous version of a summary if it has kept results."""
+        if summary.version == 1 or summary.run != PROMPT:
+            return []
+        return self._results.summaries_not_redone(
+            summary.camera, day_obs=summary.day_obs, exposure=summary.exposure, pipeline=summary.pipeline
+        )
 
     def _repeat(self, unchanged: ExposureSummary, new: ExposureSummary) -> ExposureSummary:
         """Store an earlier version as a new one. It is not judged again, because the settings may have changed since."""

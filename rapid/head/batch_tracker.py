@@ -17,7 +17,7 @@ from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.stores.exclusions.decide import ExcludedComponents, merge_config
 from rapid.stores.exclusions.store import ExclusionStore
-from rapid.stores.results.models import NOT_REDONE, UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
+from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
 from rapid.stores.results.provenance import format_detector_ranges
 from rapid.stores.results.store import ResultsStore
 
@@ -162,15 +162,8 @@ class BatchTracker:
         """
         summary = stored_batch.summary
         statuses = dict(summary.detectors) if summary else {}
-        # The gather marks a result as kept if the job queue has a job for it that has ended without a new one.
-        not_redone = summary.not_redone if summary else {}
-        kept = {
-            detector: reason.removeprefix(f"{NOT_REDONE}: ")
-            for detector, reason in not_redone.items()
-            if detector not in raws
-        }
-        unchanged_detectors = stored_batch.results.keys() - raws.keys() - kept.keys()
-        reasons_by_state: dict[DetectorState, dict[int, str]] = {DetectorState.EXCLUDED: kept}
+        unchanged_detectors = stored_batch.results.keys() - raws.keys()
+        reasons_by_state: dict[DetectorState, dict[int, str]] = {}
         for detector, status in statuses.items():
             if detector not in stored_batch.results.keys() | raws.keys() and status.state not in UNSETTLED:
                 reasons_by_state.setdefault(status.state, {})[detector] = status.reason or ""
@@ -186,7 +179,7 @@ class BatchTracker:
             image_type=(summary or next(iter(stored_batch.results.values()))).image_type,
             expected=frozenset(raws).union(unchanged_detectors, statuses),
             raws=raws,
-            excluded=reasons_by_state[DetectorState.EXCLUDED],
+            excluded=reasons_by_state.get(DetectorState.EXCLUDED, {}),
             priority=Priority.BACKLOG,
             pool=pipeline.pool,
             info=dict(summary.info) if summary else {},

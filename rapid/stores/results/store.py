@@ -245,10 +245,10 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
         rows = self._fetch(statement.where(_SUMMARY.newest, _SUMMARY.version > 1))
         return sorted((row.exposure, row.pipeline) for row in rows)
 
-    def summaries_not_redone(self, camera: str, *, day_obs: int) -> list[ExposureSummary]:
+    def summaries_not_redone(self, camera: str, *, day_obs: int, **columns: int | str) -> list[ExposureSummary]:
         """Return a night's newest summaries in which a detector keeps an earlier result. The others are not decoded."""
         may_have_one = (_SUMMARY.version > 1) & sa.cast(_SUMMARY.document, sa.Text).contains(NOT_REDONE)
-        statement = _NEWEST_OF_RUN.where(_SUMMARY.day_obs == day_obs, may_have_one)
+        statement = _NEWEST_OF_RUN.filter_by(day_obs=day_obs, **columns).where(may_have_one)
         summaries = map(read_summary, self._fetch(statement, {"camera": camera, "run": "prompt"}))
         return [summary for summary in summaries if summary.not_redone]
 

@@ -1,7 +1,7 @@
 """A summary keeps each stored result until a new one has replaced it (I12)."""
 
 from contextlib import closing
-from datetime import datetime
+from datetime import UTC, datetime
 
 import pytest
 
@@ -36,6 +36,7 @@ class Exposure:
     def store(self, detector, sky_e, **calibs) -> None:
         self.result = make_result(1, detector, metrics={"sky_level_e": sky_e}, begin=datetime.fromisoformat(BEGIN))
         self.result.provenance = self.result.provenance.model_copy(update={"calibs": calibs})
+        self.result.finished_at = datetime.now(UTC)
         self.results.put_result(self.result)
 
     def make_job(self, version, state, *, begin=BEGIN):
@@ -106,6 +107,15 @@ def test_a_kept_result_has_a_note(exposure):
     second = exposure.maker.make_summary(exposure.make_job(2, DetectorState.FAILED))
     assert second.kept_note == "1 of 2 CCDs could not be processed again: why. The earlier result is kept."
     assert exposure.first.kept_note == ""
+
+
+def test_a_result_stays_marked_in_a_restored_batch_until_it_is_replaced(exposure):
+    exposure.maker.make_summary(exposure.make_job(2, DetectorState.FAILED))
+    exposure.store(93, 120.0, bias="new")
+    assert list(exposure.maker.make_summary(exposure.make_job(3, DetectorState.FINISHED)).not_redone) == [94]
+
+    exposure.store(94, 220.0, bias="new")
+    assert not exposure.maker.make_summary(exposure.make_job(4, DetectorState.FINISHED)).not_redone
 
 
 def test_a_summary_is_due_until_it_has_the_stored_results_whatever_the_job_queue_knows(exposure):
