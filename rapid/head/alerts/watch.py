@@ -23,6 +23,7 @@ from rapid.board.dispatch.event_feed import EventSubscription
 from rapid.board.dispatch.memory import read_memory
 from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.health.findings import LASTING_S, FindingKind, list_findings
+from rapid.board.health.reader import REDIS_TIMEOUT_S
 from rapid.board.health.reports import WorkState, read_work
 from rapid.board.health.system_values import measure_findings
 from rapid.board.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
@@ -277,8 +278,14 @@ class AlertService(LeaderService):
         grace_end_s = time.monotonic() + self._settings.startup_grace_s
         started_ms, can_query_config = await self._job_queue.now_ms(), True
         while True:
-            now = datetime.now(UTC)
+            now, asked_s = datetime.now(UTC), time.monotonic()
             work = await self._job_queue.execute(read_work)
+            if time.monotonic() - asked_s > REDIS_TIMEOUT_S:
+                # The publisher reports that Redis hangs. Whatever has waited for it needs a moment to go on.
+                self._arrivals_known_s = time.monotonic() + self._settings.startup_grace_s
+                await asyncio.sleep(RETRY_DELAY_S)
+                continue
+
             is_stopped = self._measure_work(work, now)
             if can_query_config:
                 can_query_config = False  # stays False if CONFIG is refused, as by managed Redis services
