@@ -53,7 +53,7 @@ def test_the_lease_is_renewed_while_a_slow_payload_process_starts(roles, cold_st
     assert not [data for kind, data in heard if kind is EventKind.JOB_RETURNED], heard
     # The job fails because its raw is missing, not because of a timeout.
     failed = roles.wait_for(lambda event: event.kind in {EventKind.JOB_RETURNED, EventKind.JOB_FAILED})
-    assert failed.data["code"] == "not_found", failed.data
+    assert failed.data["code"] == "raw_removed", failed.data
 
 
 def wait_for_child(process: psutil.Process, *, other_than: int | None = None) -> psutil.Process:
