@@ -10,6 +10,9 @@ DEFERS_BUILD = "_RAPID_DEFER_BUILD" in os.environ and tuple(map(int, VERSION.spl
 versions of pydantic cannot be trusted to build one that several threads need at once."""
 
 
+Scalar = float | int | str | bool | None
+"""The value of a metric."""
+
 _ModelT = TypeVar("_ModelT", bound=BaseModel)
 _ABSENT = object()
 

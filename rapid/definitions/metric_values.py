@@ -11,9 +11,8 @@ from pathlib import PurePath
 from typing import Any
 
 from rapid.definitions.metrics import find_unit
+from rapid.documents import Scalar
 from rapid.errors import PayloadError
-
-Scalar = float | int | str | bool | None
 
 
 def convert_metrics(metrics: Mapping[str, Any]) -> dict[str, Scalar]:

@@ -21,10 +21,10 @@ from rapid.definitions.exposure.calib_trials import CalibTrials
 from rapid.definitions.exposure.models import is_on_sky, may_be_on_sky
 from rapid.definitions.exposure.purpose import Series, find_purpose, find_series
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.metric_values import Scalar as Scalar
 from rapid.definitions.pipeline.records import JobKindMixin
 from rapid.definitions.pipeline_kinds import PipelineKind
 from rapid.documents import Model, NoExtraFieldsModel
+from rapid.documents import Scalar as Scalar
 from rapid.stores.results.calib_notes import read_facts_from_notes
 
 __all__ = [
