@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Sequence
 
-from rapid.base.text.people import name_person
 from rapid.base.text.tables import format_csv
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.display.models import ExposureRow
@@ -62,9 +61,7 @@ def night_as_csv(
     comments: dict[int, list[str]] = {}
     for entry in entries:
         if entry.exposure_id is not None and entry.text:
-            comments.setdefault(entry.exposure_id, []).append(
-                f"{name_person(entry.author)}: {' '.join(entry.text.split())}"
-            )
+            comments.setdefault(entry.exposure_id, []).append(f"{entry.author}: {' '.join(entry.text.split())}")
     measured = {key for row in rows for key in row.metrics}
     if rows and not measured:
         measured = set(FIRST_METRICS)
