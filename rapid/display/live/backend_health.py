@@ -41,8 +41,7 @@ class BackendMonitor:
     @property
     def backends(self) -> list[BackendHealth]:
         """The backends that the display checks itself, and the sources of findings."""
-        failed_backends = {name: backend for name, backend in self.checked_backends.items() if not backend.is_up}
-        return list((self.checked_backends | self._reported_by_others | failed_backends).values())
+        return list((self.checked_backends | self._reported_by_others).values())
 
     @property
     def are_up(self) -> bool:

@@ -78,12 +78,12 @@ def test_failed_and_unprocessed_ccds_show_their_pixels(exposure, serve, open_pag
     for detector in (FAILED, LEFT_OUT):
         uri = exposure.raws[detector]
         image = PipelineRunner().run(RawInput(uri, Path(uri).read_bytes()), camera=exposure.camera).frame.image
-        for name in ("corrected", "raw"):
+        for name in ("no flat", "raw"):
             page.get_by_role("button", name=name, exact=True).click()
             show_ccd(page, detector)
             expect(page.locator("#value")).to_contain_text(exposure.camera.by_id[detector].name)
             x, y, values = read_pixel_value(page)
-            assert values["e⁻"] == pytest.approx(image[y, x], abs=0.06 if name == "corrected" else 10)
+            assert values["e⁻"] == pytest.approx(image[y, x], abs=0.06 if name == "no flat" else 10)
     page.keyboard.press("m")
     assert "from boresight" in read_card(page, "Box")
 
