@@ -11,8 +11,8 @@ import cv2
 import numpy as np
 import pytest
 
-CHECKOUT = Path(os.environ.get("MINI_DONUTS_CHECKOUT") or "/nonexistent")
-needs_real_stars = pytest.mark.skipif(not CHECKOUT.is_dir(), reason="MINI_DONUTS_CHECKOUT names no clone")
+CHECKOUT = os.environ.get("MINI_DONUTS_CHECKOUT", "")
+needs_real_stars = pytest.mark.skipif(not CHECKOUT, reason="MINI_DONUTS_CHECKOUT names no clone")
 
 STAMP_PX = 41
 LEFTS, TOPS, PANEL_SIDE = (10.0, 166.0, 322.0), (69.0, 224.0, 379.0), 153.0
@@ -29,7 +29,7 @@ class LabelledCcd(NamedTuple):
 
 def read_ccds(label):
     """Return the CCDs that are labelled ``good``, ``bad`` or ``unsure``."""
-    paths = sorted((CHECKOUT / "examples" / label).glob("*.png"))
+    paths = sorted(Path(CHECKOUT, "examples", label).glob("*.png"))
     return [LabelledCcd(path.stem, int(path.stem.split("_")[1]), _read_stamps(path)) for path in paths]
 
 

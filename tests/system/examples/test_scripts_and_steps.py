@@ -140,6 +140,12 @@ asyncio.run(verify_biases(url, camera, [good, leaking]))
 
 def test_a_script_verifies_biases_with_only_redis_and_pydantic(site, tmp_path, monkeypatch):
     monkeypatch.setenv("RAPID_CAMERA_PATH", site.environment["RAPID_CAMERA_PATH"])
+    with RapidClient(site.environment["RAPID_REDIS_URL"], CAMERA) as client:
+        request = client.request(next={"n": 5, "image_type": "bias"}, combine="build_bias")
+        assert request.wait_accepted(timeout_s=TIMEOUT_S)
+        for _ in range(5):
+            take_bias(site)
+        assert request.wait(timeout_s=TIMEOUT_S).calib.passed
     names = [take_bias(site), take_bias(site, leak_e=5000.0)]
     program = read_example("requests.md", "def verify_biases") + VERIFYING_PROGRAM
 

@@ -1,6 +1,7 @@
 """The details of old sky results expire, and no grade changes."""
 
 import json
+import tempfile
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -28,7 +29,6 @@ CAMERA = load_camera("LATISS")
 NOW = datetime(2026, 12, 10, 18, tzinfo=UTC)
 OLD, OLDEST_KEPT, TONIGHT = 20261109, 20261110, 20261210
 POLICY = RetentionPolicy({FileCategory.DETAILS: 30})
-NO_PRODUCTS = open_products("/nonexistent")
 AMPS = {amp.name: {"gain_electron_per_adu": 1.1, "read_noise_electron": 7.0} for amp in CAMERA.detectors[0].amps}
 
 
@@ -68,7 +68,8 @@ def read(results, day_obs, seq_num):
 
 
 def read_grades(results, day_obs):
-    settle(results, NO_PRODUCTS)
+    with tempfile.TemporaryDirectory() as folder:
+        settle(results, open_products(folder))
     return [exposure.grade for exposure in SettledNights(results, CAMERA).read_grades(day_obs).exposures]
 
 
