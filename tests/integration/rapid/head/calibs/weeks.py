@@ -86,7 +86,8 @@ class ChangingCamera:
         if how == "dewed":
             spoil = -self.random.uniform(0.05, 0.12) * level_e * np.exp(-((self._distance() / 0.25) ** 2))
         elif kind == "flat":
-            spoil = -self.random.uniform(0.1, 0.4) * level_e * ramp
+            # With new dust, a smaller tilt looks exactly like a sound flat under a gradient of 10 %.
+            spoil = -self.random.uniform(0.12, 0.4) * level_e * ramp
         else:
             spoil = self.random.uniform(20, 45) * (np.exp(-3 * ramp) + (kind == "dark") * self.random.integers(2))
         spoiled = {"spoiled": range(n), "dewed": range(n), "odd": [self.random.integers(n)]}.get(how, ())
