@@ -9,10 +9,10 @@ import socket
 import sqlite3
 import threading
 import time
-from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 from typing import Any
+from weakref import WeakKeyDictionary
 
 import sqlalchemy as sa
 import structlog
@@ -64,6 +64,9 @@ READ_ONLY_STATE = "25006"
 
 POOLER_VARIABLE = "RAPID_POOLER_HOST"
 
+_URL_BY_DIALECT: WeakKeyDictionary[Any, str] = WeakKeyDictionary()
+"""The URLs of the results stores. A listener of their own would come too late, after that of all engines has connected."""
+
 
 def open_engine(url: str) -> sa.Engine:
     """Return an engine for a URL; see `rapid.stores.results.store.open_results`."""
@@ -92,7 +95,7 @@ def open_engine(url: str) -> sa.Engine:
         )
         engine = sa.create_engine(parsed, json_serializer=serialise_json, **options)
         if not is_sqlite:
-            sa.event.listen(engine, "do_connect", partial(_use_present_login, url))
+            _URL_BY_DIALECT[engine.dialect] = url
             sa.event.listen(engine, "handle_error", _drop_read_only_connections)
         limit_postgresql_waits(engine)
     except (SQLAlchemyError, ModuleNotFoundError) as error:
@@ -110,7 +113,7 @@ def open_engine(url: str) -> sa.Engine:
     return engine
 
 
-def _use_present_login(url: str, _dialect: Any, _record: Any, _arguments: Any, parameters: dict[str, Any]) -> None:
+def _use_present_login(url: str, parameters: dict[str, Any]) -> None:
     current = sa.make_url(renew_login(url, "RAPID_RESULTS_URL_FILE"))
     if current.password:
         parameters.update(user=current.username, password=current.password)
@@ -130,6 +133,8 @@ def limit_postgresql_waits(engine: sa.Engine | type[sa.Engine] = sa.Engine) -> N
 
 def _connect_with_timeouts(dialect: Any, _record: Any, arguments: Any, parameters: dict[str, Any]) -> Any:
     """Open a PostgreSQL connection with timeouts; None lets SQLAlchemy connect in its usual way."""
+    if url := _URL_BY_DIALECT.get(dialect):
+        _use_present_login(url, parameters)
     if dialect.driver not in {"psycopg", "psycopg2"}:
         return None
     if pooler := os.environ.get(POOLER_VARIABLE):

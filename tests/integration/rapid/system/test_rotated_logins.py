@@ -12,6 +12,7 @@ from rapid.board.dispatch.board import JobQueue
 from rapid.definitions import bucket_options
 from rapid.errors import ConfigurationError, StoreError
 from rapid.stores.products.s3 import S3Location, client_for, parse_object_uri, parse_store_url
+from rapid.stores.results.engine import limit_postgresql_waits
 from rapid.stores.results.store import open_results
 from rapid.system.settings import RoleSettings
 from tests.support.postgres import serve_postgres
@@ -35,6 +36,7 @@ def test_a_new_password_of_redis(tmp_path, monkeypatch):
 
 
 def test_a_new_password_of_postgresql(tmp_path, monkeypatch):
+    limit_postgresql_waits()  # as in a worker
     monkeypatch.setenv("RAPID_RESULTS_URL_FILE", str(file := tmp_path / "url"))
     with serve_postgres() as server, psycopg.connect(server, autocommit=True) as admin:
         admin.execute("ALTER ROLE rapid PASSWORD 'first-word'")
