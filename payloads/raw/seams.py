@@ -24,6 +24,10 @@ SHARP_ROWS, LASTING_ROWS = 7, 41
 """Numbers of rows on each side over which a step is measured. It must be sharp, and it must last, unlike a streak."""
 MIN_SEAM_RATIO = 2.5
 """Minimum height of a seam relative to every other step. Intact real frames reach 1.5 to 2."""
+PREVIEW_BINNING, MIN_PREVIEW_RATIO = 4, 1.5
+"""A small image is searched only if its binned copy has a step of this relative height."""
+PREVIEW_SIDES_PX = (400, 2100)
+"""Range of the sides of such images. In larger ones, binning all pixels would cost more than searching the samples."""
 
 
 def _find_medians(values: NDArray[np.float32]) -> NDArray[np.float32]:
@@ -49,23 +53,34 @@ def _copy_columns(counts: NDArray[Any], columns: NDArray[np.intp]) -> NDArray[An
     return np.asarray(cv2.transpose(np.ascontiguousarray(sampled, dtype)))
 
 
-def find_seam(counts: NDArray[Any]) -> int | None:
+def find_seam(counts: NDArray[Any], *, binning: int = 1, min_ratio: float = MIN_SEAM_RATIO) -> int | None:
     """Return the row at which an image really begins, to within a few rows; None if it shows no seam."""
+    n_sharp, n_lasting = (n_rows // binning | 1 for n_rows in (SHARP_ROWS, LASTING_ROWS))
     n_samples = min(counts.shape[1] // N_SEGMENTS, N_SEGMENT_SAMPLES)
-    if n_samples < 4 or len(counts) < 4 * LASTING_ROWS:
+    if n_samples < 4 or len(counts) < 4 * n_lasting:
         return None
     columns = np.linspace(0, counts.shape[1] - 1, N_SEGMENTS * n_samples).astype(np.intp)
     samples = _copy_columns(counts, columns).reshape(N_SEGMENTS, n_samples, len(counts))
     levels, varies = average_ranks(samples, n_samples // 4, n_samples - n_samples // 4)
     rows = np.flatnonzero(varies.any(axis=0))  # Empty rows have no level.
-    if len(rows) < 4 * LASTING_ROWS:
+    if len(rows) < 4 * n_lasting:
         return None
     levels = np.where(np.isfinite(levels), levels, np.float32(0)).take(rows, axis=1)
-    steps = np.minimum(_measure_steps(levels, SHARP_ROWS), _measure_steps(levels, LASTING_ROWS))
+    steps = np.minimum(_measure_steps(levels, n_sharp), _measure_steps(levels, n_lasting))
     index = int(np.argmax(steps))
-    others = np.roll(steps, -index)[LASTING_ROWS // 2 : -(LASTING_ROWS // 2)]
-    is_inside = LASTING_ROWS < index < len(rows) - LASTING_ROWS
-    return int(rows[index]) if is_inside and steps[index] > MIN_SEAM_RATIO * others.max() else None
+    others = np.roll(steps, -index)[n_lasting // 2 : -(n_lasting // 2)]
+    is_inside = n_lasting < index < len(rows) - n_lasting
+    return int(rows[index]) if is_inside and steps[index] > min_ratio * others.max() else None
+
+
+def may_have_seam(counts: NDArray[Any]) -> bool:
+    """Return False if a binned copy of an image shows that it has no seam in either direction."""
+    if not all(PREVIEW_SIDES_PX[0] <= side <= PREVIEW_SIDES_PX[1] for side in counts.shape):
+        return True
+    height, width = (side // PREVIEW_BINNING for side in counts.shape)
+    whole_blocks = counts[: height * PREVIEW_BINNING, : width * PREVIEW_BINNING].astype(np.float32)
+    preview = cv2.resize(whole_blocks, (width, height), interpolation=cv2.INTER_AREA)
+    return any(find_seam(image, binning=PREVIEW_BINNING, min_ratio=MIN_PREVIEW_RATIO) for image in (preview, preview.T))
 
 
 def measure_seams(raw: bytes, detector: Detector) -> dict[str, Metric]:
@@ -74,5 +89,7 @@ def measure_seams(raw: bytes, detector: Detector) -> dict[str, Metric]:
     stored = segments.view(0)  # its offset does not change any step
     pixels = SegmentReader().read_all(segments).pixels[0] if stored is None else stored.values
     counts = pixels[segments.amps[0].data.slices]
+    if not may_have_seam(counts):
+        return {}
     seams = {"seam_row_px": find_seam(counts), "seam_column_px": find_seam(counts.T)}
     return {name: position for name, position in seams.items() if position is not None}

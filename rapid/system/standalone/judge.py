@@ -266,7 +266,7 @@ class _CameraProcessor:
         failed = problems.keys() - {exposure.paths[batch.raws[detector]] for detector in finished}
         files = tuple(path for path in exposure.files if path not in failed)
         if summary.verdict is not None and summary.n_finished:
-            results = self._results.results_of(summary)
+            results = self._summary_maker.recent_results.results_of(summary)
             calibs = tuple(sorted({kind for result in results for kind in result.provenance.calibs}))
             choices = self._explain_calibs(summary, results[0], files[0]) if summary.is_sky and results else ()
             self._callbacks.on_verdict(JudgedExposure(summary, summary.verdict, files, calibs, choices))

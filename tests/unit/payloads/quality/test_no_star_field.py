@@ -6,7 +6,7 @@ import pytest
 
 from payloads.mask import NO_DATA
 from payloads.quality.payload import ImageQuality, QualityConfig
-from payloads.raw.seams import find_seam
+from payloads.raw.seams import find_seam, may_have_seam
 from rapid.cli.camera_new import infer_camera
 from rapid.definitions.exposure.dispersers import is_dispersed
 from rapid.definitions.exposure.header_values import HeaderValues
@@ -124,6 +124,16 @@ def test_a_failed_readout_is_no_margin(camera, is_empty):
 @pytest.mark.parametrize("n_rows", [100, 300, 450])
 def test_a_seam_is_found_where_the_edges_meet(n_rows):
     assert find_seam(np.roll(expose(STARS + 0.05 * Y), n_rows, axis=0)) == pytest.approx(n_rows, abs=4)
+
+
+@pytest.mark.parametrize("axis", [0, 1])
+def test_the_preview_rules_out_intact_images_and_no_seam_that_the_search_finds(axis):
+    intact = [expose(STARS + slope * (Y, X)[axis]) for slope in np.geomspace(0.002, 0.2, 10)]
+    exchanged = [np.roll(image, 100 + 40 * index, axis=axis) for index, image in enumerate(intact)]
+    found = [image for image in exchanged if find_seam(np.moveaxis(image, axis, 0))]
+    assert 0 < len(found) < len(exchanged)
+    assert all(map(may_have_seam, found))
+    assert not any(map(may_have_seam, intact))
 
 
 @pytest.mark.parametrize(
