@@ -302,7 +302,8 @@ def find_unfinished_work(state: BatchState, delivered: Container[int]) -> Iterat
 
 def _find_version_problems(state: BatchState, summaries: list[ExposureSummary], *, may_shrink: bool) -> Iterator[str]:
     versions = [summary.version for summary in summaries]
-    if not summaries or versions != list(range(1, len(summaries) + 1)):
+    # The version that a gather has begun when a raw is replaced is never used again.
+    if not summaries or (versions != list(range(1, len(summaries) + 1)) and not may_shrink):
         yield f"{state.key.id} has summaries of versions {versions}"
         return
     last = summaries[-1]

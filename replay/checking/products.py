@@ -36,6 +36,9 @@ never if the gather dies in between."""
 PLOT_TIMEOUT_S = 60.0
 """Maximum time from writing such a file to adding it to the summary. Plots take up to a minute on a busy machine."""
 
+ORPHAN_TIMEOUT_S = 5.0
+"""Maximum time for which the process that draws plots outlives a killed gather."""
+
 
 @dataclass(frozen=True)
 class Interruption:
@@ -46,7 +49,7 @@ class Interruption:
 
     def explains(self, written_s: float) -> bool:
         """Whether this interruption explains why no summary refers to a file written at ``written_s``."""
-        return self.begin_s <= written_s + PLOT_TIMEOUT_S and written_s <= self.end_s
+        return self.begin_s <= written_s + PLOT_TIMEOUT_S and written_s <= self.end_s + ORPHAN_TIMEOUT_S
 
 
 class ProductChecker:
