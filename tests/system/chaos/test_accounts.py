@@ -195,7 +195,8 @@ def test_only_a_failed_job_may_leave_a_product_without_a_result(night):
     ("since_s", "is_excused"),
     [
         pytest.param(0.0, True, id="a gather ended after it was written"),
-        pytest.param(-5.0, False, id="a gather ended before it was written"),
+        pytest.param(-1.0, True, id="its process outlived the gather for a moment"),
+        pytest.param(-10.0, False, id="a gather ended before it was written"),
         pytest.param(10 * PLOT_TIMEOUT_S, False, id="a gather ended long after"),
     ],
 )
