@@ -229,7 +229,7 @@ class RawStateChecker:
         return frozenset(result.detector for result in results if result.provenance.afterburner is not None)
 
     def find_summary_problems(self) -> Iterator[str]:
-        """Yield violations of I4 and I10: each batch has summary versions 1 to n, the last with all finished detectors.
+        """Yield violations of I4 and I10: only retakes skip versions, and the last summary has all finished detectors.
 
         The batch of an afterburner has no summary: its metrics are added to the summary of the pipeline that it follows.
         """
