@@ -8,7 +8,7 @@ the bucket, and sends the differences.
 import asyncio
 import time
 from collections import deque
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Mapping, Sequence
 from datetime import UTC, datetime
 from itertools import islice
 from typing import Any
@@ -32,6 +32,7 @@ from rapid.publish.destinations import RowSink
 from rapid.publish.failing_destinations import report_failures
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
+from rapid.publish.rubintv.bucket import find_settled_uploads
 from rapid.publish.rubintv.cluster_status import ClusterView, decide_streams, put_streams
 from rapid.publish.rubintv.decide import make_queued_exposure
 from rapid.publish.rubintv.publisher import RubinTVPublisher
@@ -287,17 +288,19 @@ class Publisher:
         StoreError
             Raised if the results store is unavailable.
         """
+        uploads = None
         if self._rubintv is not None:
             try:
-                checksums = await in_thread(self._rubintv.list_checksums, day_obs)
-                self._rubintv.set_known_objects(checksums)
+                objects = await in_thread(self._rubintv.list_objects, day_obs)
+                self._rubintv.set_known_objects(objects)
+                uploads = find_settled_uploads(objects)
             except RapidError as error:
                 # Without the checksums, all objects are uploaded again. That is harmless, because keys and contents are the same.
                 self._report_problem(f"the bucket cannot be listed: {error.message}")
         summaries, n_summaries = iter_summaries(self._results, self._camera, day_obs=day_obs), 0
         while page := await asyncio.to_thread(list, islice(summaries, PAGE_SIZE)):
             for summary in page:
-                self._publish(summary)
+                self._publish(summary, uploads)
             n_summaries += len(page)
         log.info("night read", day_obs=day_obs, n_summaries=n_summaries)
         return n_summaries
@@ -350,10 +353,10 @@ class Publisher:
             for night in self._rubintv.nights.values():
                 night.remove(key.exposure_id, key.pipeline)
 
-    def _publish(self, summary: ExposureSummary) -> None:
+    def _publish(self, summary: ExposureSummary, uploads: Mapping[str, datetime] | None = None) -> None:
         self._newest_day_obs = max(self._newest_day_obs or 0, summary.day_obs)
         try:
-            if self._rubintv is not None and self._rubintv.put(summary, day_obs=summary.day_obs):
+            if self._rubintv is not None and self._rubintv.put(summary, day_obs=summary.day_obs, uploads=uploads):
                 self._changed_nights.add(summary.day_obs)
                 self._report_due.set()
         except (ValueError, TypeError, AttributeError, KeyError) as error:

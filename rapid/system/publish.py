@@ -421,7 +421,7 @@ async def _offer_night_to_rubintv(
     rubintv: RubinTVPublisher, results: ResultsStore, *, day_obs: int
 ) -> list[ExposureSummary]:
     """Queue the parts of a night that the bucket lacks, and return the night's summaries."""
-    rubintv.set_known_objects(await asyncio.to_thread(rubintv.list_checksums, day_obs))
+    rubintv.set_known_objects(await asyncio.to_thread(rubintv.list_objects, day_obs))
     summaries = await asyncio.to_thread(results.summaries, rubintv.camera.name, day_obs=day_obs, limit=None)
     for summary in summaries:
         rubintv.put(summary, day_obs=day_obs)

@@ -1,49 +1,34 @@
-"""List the objects in the bucket that RubinTV reads, with their checksums."""
+"""List the objects in the bucket that RubinTV reads, and tell which of them need no comparison."""
 
-from typing import Any
+from collections.abc import Mapping
+from contextlib import suppress
+from datetime import datetime, timedelta
 
-from rapid.errors import NotFoundError, StoreError
+from rapid.errors import NotFoundError
 from rapid.publish.messages import checksum
-from rapid.stores.products.s3 import S3_ERRORS, S3Store, as_rapid_error, client_for
-from rapid.stores.products.store import ProductsStore
+from rapid.stores.products.naming import StoredFile, is_safe_key
+from rapid.stores.products.s3 import S3Store
+from rapid.stores.products.store import ListableStore
+
+UNCERTAIN_PERIOD = timedelta(minutes=10)
+"""Time before the last upload in which a publisher that was stopped or replaced may have left an outdated object."""
 
 
-def list_checksums(store: ProductsStore, prefix: str) -> dict[str, str]:
-    """Return the MD5 checksums of the objects below a prefix, by key.
+def list_objects(store: ListableStore, folder: str) -> dict[str, StoredFile]:
+    """Return the objects below a folder by key, with their MD5 checksum as the revision.
 
-    Raises
-    ------
-    StoreError
-        Raised if the bucket is unavailable.
+    The ETag of encrypted or multipart objects in S3 is not an MD5, so these never match.
     """
-    if isinstance(store, S3Store):
-        return _list_etags(store, prefix)
-    checksums = {}
-    for key in store.list(prefix):
-        try:
-            checksums[key] = checksum(store.get(key))
-        except NotFoundError:
-            continue  # removed meanwhile
-    return checksums
+    objects = {file.key: file for file in store.list_files(folder) if is_safe_key(file.key) and not file.is_link}
+    if not isinstance(store, S3Store):
+        for key, file in objects.items():
+            with suppress(NotFoundError):  # removed meanwhile
+                objects[key] = file._replace(revision=checksum(store.get(key)))
+    return objects
 
 
-def _list_etags(store: S3Store, prefix: str) -> dict[str, str]:
-    """Return ETags by key, a thousand per request.
-
-    The ETag of encrypted or multipart objects is not an MD5 and never matches, so these are written again.
-    """
-    client: Any = client_for(store.place)
-    root = f"{store.place.path}/" if store.place.path else ""
-    checksums: dict[str, str] = {}
-    try:
-        for page in client.get_paginator("list_objects_v2").paginate(
-            Bucket=store.place.bucket, Prefix=f"{root}{prefix}"
-        ):
-            for entry in page.get("Contents", ()):
-                checksums[entry["Key"].removeprefix(root)] = entry.get("ETag", "").strip('"')
-    except S3_ERRORS as error:
-        converted = as_rapid_error(error, kind="objects", key=prefix)
-        if isinstance(converted, StoreError):
-            raise converted from error
-        raise StoreError(f"objects {prefix}: {converted.message}") from error
-    return checksums
+def find_settled_uploads(objects: Mapping[str, StoredFile]) -> dict[str, datetime]:
+    """Return the times of the uploads that have ended long before the last one, by key."""
+    times = {key: file.modified_at for key, file in objects.items()}
+    last = max(times.values(), default=None)
+    return {key: time for key, time in times.items() if last and last - time > UNCERTAIN_PERIOD}

@@ -10,12 +10,12 @@ from functools import lru_cache, partial
 from typing import Any
 
 from rapid.board.publishing.status import DestinationStatus
-from rapid.errors import NotFoundError, StoreError
+from rapid.errors import NotFoundError, RapidError
 from rapid.publish.messages import OutboxMessage, checksum
 from rapid.publish.outbox import Outbox
-from rapid.publish.rubintv.bucket import list_checksums
+from rapid.publish.rubintv.bucket import list_objects
 from rapid.publish.rubintv.publisher import BucketDestination
-from rapid.stores.products.store import ProductsStore
+from rapid.stores.products.store import ListableStore, ProductsStore
 
 BATCH_DELAY_S = 0.25
 """Time for which objects are collected. In an outage, each wake-up of a long queue takes time from the first bucket."""
@@ -35,14 +35,15 @@ class _CopyDestination(BucketDestination):
 
     name = "rubintv_copy"
 
-    def __init__(self, bucket: ProductsStore) -> None:
+    def __init__(self, bucket: ListableStore) -> None:
         super().__init__(bucket)
-        self._list_folder = lru_cache(MAX_LISTED_FOLDERS)(partial(list_checksums, bucket))
+        self._list_folder = lru_cache(MAX_LISTED_FOLDERS)(partial(list_objects, bucket))
 
     def send(self, message: OutboxMessage, data: bytes) -> None:
         camera, night, *_ = message.key.split("/")
-        with contextlib.suppress(StoreError):  # The credentials may allow only uploads.
-            if self._list_folder(f"{camera}/{night}/").pop(message.key, None) == checksum(data):
+        with contextlib.suppress(RapidError):  # The credentials may allow only uploads.
+            listed = self._list_folder(f"{camera}/{night}").pop(message.key, None)
+            if listed is not None and listed.revision == checksum(data):
                 return
         super().send(message, data)
 
@@ -58,7 +59,7 @@ class BucketCopy:
 
     name = _CopyDestination.name
 
-    def __init__(self, first_outbox: Outbox, first: ProductsStore, second: ProductsStore, **outbox: Any) -> None:
+    def __init__(self, first_outbox: Outbox, first: ProductsStore, second: ListableStore, **outbox: Any) -> None:
         self._first = first
         self._outbox = Outbox(_CopyDestination(second), max_waiting=MAX_WAITING, stop_s=STOP_TIMEOUT_S, **outbox)
         self._delivered: list[OutboxMessage] = []

@@ -26,7 +26,7 @@ from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_seq
 from rapid.errors import NotFoundError, StoreError
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
-from rapid.publish.rubintv.bucket import list_checksums
+from rapid.publish.rubintv.bucket import list_objects
 from rapid.publish.rubintv.decide import (
     Precedence,
     QueuedExposure,
@@ -47,8 +47,8 @@ from rapid.publish.rubintv.models import MOVIES, CameraSpec, ChannelSpec, RubinT
 from rapid.publish.rubintv.night import PublishedNight, dump
 from rapid.publish.rubintv.night_report import NightFigure, draw_figure, list_figures, report_texts
 from rapid.stores.nightlog.night import keep_only_reported_metrics
-from rapid.stores.products.naming import night_key
-from rapid.stores.products.store import ProductsStore
+from rapid.stores.products.naming import StoredFile, night_key
+from rapid.stores.products.store import ListableStore, ProductsStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -130,7 +130,7 @@ class RubinTVPublisher:
         camera: Camera,
         results: ResultsStore,
         products: ProductsStore,
-        bucket: ProductsStore,
+        bucket: ListableStore,
         outbox: Outbox,
         *,
         witness: Callable[[], int] | None = None,
@@ -163,13 +163,18 @@ class RubinTVPublisher:
 
     # Events
 
-    def put(self, update: ExposureSummary | QueuedExposure, *, day_obs: int) -> bool:
-        """Add a summary or a queued exposure; return whether anything changed."""
+    def put(
+        self, update: ExposureSummary | QueuedExposure, *, day_obs: int, uploads: Mapping[str, datetime] | None = None
+    ) -> bool:
+        """Add a summary or a queued exposure; return whether anything changed.
+
+        A picture is not made again if ``uploads`` has a time for its key that is later than the summary.
+        """
         night = self.get_night(day_obs)
         if not night.put(update):
             return False
         if isinstance(update, ExposureSummary):
-            self._enqueue_pictures(update)
+            self._enqueue_pictures(update, uploads or {})
         self._enqueue_tables(night, update)
         return True
 
@@ -187,23 +192,23 @@ class RubinTVPublisher:
         day = f"/{format_day_obs(day_obs)}/"
         self._cells = {cell: picture for cell, picture in self._cells.items() if day not in cell}
 
-    def list_checksums(self, day_obs: int) -> dict[str, str]:
-        """Return the checksums of a night's objects in the bucket, by key. This call blocks.
+    def list_objects(self, day_obs: int) -> dict[str, StoredFile]:
+        """Return a night's objects in the bucket, by key. This call blocks.
 
         Raises
         ------
-        StoreError
+        RapidError
             Raised if the bucket is unavailable.
         """
-        checksums: dict[str, str] = {}
+        objects: dict[str, StoredFile] = {}
         for camera in self.catalogue.cameras:
-            checksums |= list_checksums(self._bucket, f"{camera.name}/{format_day_obs(day_obs)}/")
-        return checksums
+            objects |= list_objects(self._bucket, f"{camera.name}/{format_day_obs(day_obs)}")
+        return objects
 
-    def set_known_objects(self, checksums: Mapping[str, str]) -> None:
+    def set_known_objects(self, objects: Mapping[str, StoredFile]) -> None:
         """Record the bucket's contents, so that they are not sent again and the next movie replaces the old one."""
-        self._outbox.record_checksums(dict(checksums))
-        for key in sorted(checksums):
+        self._outbox.record_checksums({key: file.revision for key, file in objects.items()})
+        for key in sorted(objects):
             if key.endswith(".mp4"):
                 self._movie_key_by_folder[key.rsplit("/", 2)[0]] = key
 
@@ -256,17 +261,23 @@ class RubinTVPublisher:
 
     # Pictures
 
-    def _enqueue_pictures(self, summary: ExposureSummary) -> None:
+    def _enqueue_pictures(self, summary: ExposureSummary, uploads: Mapping[str, datetime]) -> None:
         reduced = keep_only_reported_metrics(summary)  # After a start, the pictures of two whole nights wait.
         for camera in self.catalogue.cameras:
             for channel, spec in camera.channels.items():
                 try:
-                    self._enqueue_picture(camera, channel, spec, summary, reduced)
+                    self._enqueue_picture(camera, channel, spec, summary, reduced, uploads)
                 except ValueError as error:
                     log.warning("picture is skipped", channel=channel, exposure_id=summary.exposure, error=str(error))
 
     def _enqueue_picture(
-        self, camera: CameraSpec, channel: str, spec: ChannelSpec, summary: ExposureSummary, reduced: ExposureSummary
+        self,
+        camera: CameraSpec,
+        channel: str,
+        spec: ChannelSpec,
+        summary: ExposureSummary,
+        reduced: ExposureSummary,
+        uploads: Mapping[str, datetime],
     ) -> None:
         make: Callable[[], bytes | None]
         if spec.pipelines and summary.pipeline not in spec.pipelines:
@@ -300,11 +311,12 @@ class RubinTVPublisher:
                 return
             obsolete = tuple({previous.key, *previous.obsolete} - {key})
             picture = replace(picture, epoch=previous.epoch + is_other_pipeline, obsolete=obsolete)
+        is_needed = key not in uploads or not summary.gathered_at or uploads[key] < summary.gathered_at
         is_accepted = self._outbox.enqueue(
             OutboxMessage(
                 key,
                 # A picture of another file type has another key, so the outbox cannot know that it replaces this one.
-                lambda: make() if self._cells.get(cell, picture).key == key else None,
+                lambda: make() if is_needed and self._cells.get(cell, picture).key == key else None,
                 version=picture.epoch * VERSIONS_PER_EPOCH + summary.version,
                 rank=(rank, -summary.exposure),
                 content_type=CONTENT_TYPES[extension],

@@ -52,7 +52,7 @@ from rapid.publish.messages import OutboxMessage
 from rapid.publish.metric_stores.destination import MetricDestination
 from rapid.publish.metric_stores.influx import InfluxConfig, InfluxSink
 from rapid.publish.metric_stores.sasquatch import SasquatchConfig, SasquatchSink
-from rapid.publish.rubintv.bucket import list_checksums
+from rapid.publish.rubintv.bucket import list_objects
 from rapid.stores.products import s3
 from rapid.stores.products.store import open_products
 from rapid.stores.results.connection_timeouts import LIBPQ_TIMEOUTS
@@ -170,7 +170,7 @@ CALLS: dict[str, Callable[[SilentServer], object]] = {
     "Butler, reference catalogue": lambda server: open_catalogue(server).stars_around(30.0, -30.0, 0.2, "r"),
     "S3, reading a product": lambda server: open_products(server.bucket).get("mosaic.jpg"),
     "S3, writing a product or RubinTV's table": lambda server: open_products(server.bucket).put("table.json", b"{}"),
-    "S3, listing RubinTV's bucket": lambda server: list_checksums(open_products(server.bucket), "lsstcam/"),
+    "S3, listing RubinTV's bucket": lambda server: list_objects(open_products(server.bucket), "lsstcam/"),
     "ConsDB, writing": lambda server: deliver(ConsDBClient(server.url, instrument="lsstcam")),
     "ConsDB, comparing": lambda server: ConsDBQueries(server.url, "lsstcam").read_schema("visit1_quicklook"),
     "InfluxDB, metrics": lambda server: deliver(

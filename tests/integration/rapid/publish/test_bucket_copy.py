@@ -12,7 +12,6 @@ from rapid.cli import app
 from rapid.errors import ConfigurationError
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
-from rapid.publish.rubintv.bucket import list_checksums
 from rapid.publish.rubintv.bucket_copy import BucketCopy
 from rapid.publish.rubintv.publisher import BucketDestination
 from rapid.stores.products.store import open_products
@@ -65,7 +64,8 @@ async def test_a_past_night_is_copied_through_a_proxy(results, products, s3, tmp
     copy = f"s3://remote?endpoint_url=http://127.0.0.1:{free_port()}&proxy={s3.endpoint_url}"
     settings = make_settings(camera="LSSTCam", data=tmp_path, publish_rubintv=first, publish_rubintv_copy=copy)
     assert (await publish_nights(settings, [DAY], timeout_s=TIMEOUT_S))["is_complete"]
-    assert list_checksums(open_products(second), "") == list_checksums(open_products(first), "") != {}
+    contents = [{key: store.get(key) for key in store.list()} for store in map(open_products, (first, second))]
+    assert contents[0] == contents[1] != {}
 
 
 async def test_an_unknown_profile_of_the_copy_is_reported_at_the_start(results, products, tmp_path):

@@ -180,13 +180,13 @@ def test_the_second_comparison_runs_once_the_former_leaders_last_put_must_have_e
     from rapid.publish.rubintv.publisher import RubinTVPublisher
 
     looks = threading.Semaphore(0)
-    list_checksums = RubinTVPublisher.list_checksums
+    list_objects = RubinTVPublisher.list_objects
 
     def counted(self, day_obs):
         looks.release()
-        return list_checksums(self, day_obs)
+        return list_objects(self, day_obs)
 
-    monkeypatch.setattr(RubinTVPublisher, "list_checksums", counted)
+    monkeypatch.setattr(RubinTVPublisher, "list_objects", counted)
     store_summary(results, products, 1)
 
     async def scenario():

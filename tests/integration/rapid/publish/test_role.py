@@ -2,8 +2,10 @@
 
 import asyncio
 import json
+import os
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import asynccontextmanager
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -197,6 +199,28 @@ def test_a_restart_sends_what_is_missing_and_nothing_else(valkey, board, results
             assert stage.outbox.status.n_sent <= 7
 
     asyncio.run(scenario())
+
+
+def test_a_restart_does_not_make_the_pictures_of_the_whole_night_again(valkey, board, results, products, tmp_path):
+    """Two nights of LSSTCam would take hours, in which the pictures of new exposures wait."""
+    now = datetime.now(UTC)
+    bucket = open_products(str(tmp_path / "bucket"))
+    minutes_ago = {1: (60, 59), 2: (30, 59), 3: (6, 5), 4: (2, 1)}
+    for number, (gathered, uploaded) in minutes_ago.items():
+        store_summary(results, products, number, gathered_at=now - timedelta(minutes=gathered))
+        bucket.put(MOSAIC.format(number), b"earlier")
+        uploaded_s = (now - timedelta(minutes=uploaded)).timestamp()
+        os.utime(tmp_path / "bucket" / MOSAIC.format(number), (uploaded_s, uploaded_s))
+    store_summary(results, products, 5, gathered_at=now - timedelta(minutes=60))
+
+    async def scenario():
+        async with running(valkey.url, str(tmp_path / "bucket"), results, products) as stage:
+            assert await stage.outbox.drain(TIMEOUT_S)
+            assert len(stage.table()) == 5
+
+    asyncio.run(scenario())
+    # 2 has a newer summary, 3 and 4 were among the last uploads, and 5 was missing.
+    assert [number for number in range(1, 6) if bucket.get(MOSAIC.format(number)) == b"earlier"] == [1]
 
 
 def test_an_outage_of_the_bucket_blocks_nothing(valkey, board, results, products, tmp_path):
