@@ -1,7 +1,7 @@
 """Run the cleanup of expired and temporary files while the telescope is idle."""
 
 import asyncio
-from datetime import UTC, date, datetime, timedelta
+from datetime import UTC, datetime, timedelta
 from typing import TYPE_CHECKING
 
 import structlog
@@ -33,8 +33,10 @@ class IdleCleanup(LeaderService):
 
         Its files are listed again only if that changes.
         """
+        self._checked_on: dict[int, int] = {}
+        """The observing day on which each night was last checked. Once a day suffices, because periods are whole days."""
         self._lacks_rows: dict[int, bool] = {}
-        self._calibs_cleaned_on: date | None = None
+        self._calibs_cleaned_on: int | None = None
 
     @classmethod
     def is_enabled(cls, settings: ServiceSettings) -> bool:
@@ -62,24 +64,29 @@ class IdleCleanup(LeaderService):
             return
         cleanup = await asyncio.to_thread(self._make_cleanup, self._results)
         nights = await asyncio.to_thread(cleanup.list_nights)
+        today = self._camera.day_obs_at(confirmed)
         for day_obs in nights:
+            if self._checked_on.get(day_obs) == today:
+                continue
             if not await asyncio.to_thread(is_idle, self._results, self._camera.name, now):
                 return
-            await asyncio.to_thread(self._clean_night, cleanup, day_obs, confirmed, now)
-        if self._calibs_cleaned_on != confirmed.date():
+            if await asyncio.to_thread(self._clean_night, cleanup, day_obs, confirmed, now):
+                self._checked_on[day_obs] = today
+        if self._calibs_cleaned_on != today:
             lacks_rows = any(self._lacks_rows[day_obs] for day_obs in nights)
             survey = await asyncio.to_thread(cleanup.survey_calibs, confirmed, lacks_rows=lacks_rows)
             await asyncio.to_thread(carry_out, cleanup, survey, now, role="head")
-            self._calibs_cleaned_on = confirmed.date()
+            self._calibs_cleaned_on = today
 
-    def _clean_night(self, cleanup: "Cleanup", day_obs: int, confirmed: datetime, now: datetime) -> None:
+    def _clean_night(self, cleanup: "Cleanup", day_obs: int, confirmed: datetime, now: datetime) -> bool:
+        """Clean up a night if it has changed, and return whether nothing failed."""
         signature = cleanup.read_night_signature(day_obs, confirmed)
-        # Files that were too recent are looked at again on the next day.
-        if self._state_at_last_cleanup.get(day_obs) in (signature, (signature, confirmed.date())):
-            return
+        if self._state_at_last_cleanup.get(day_obs) == signature:
+            return True
         surveys = cleanup.survey_night(day_obs, confirmed), cleanup.survey_details(day_obs, confirmed)
         self._lacks_rows[day_obs] = surveys[0].lacks_rows
         successes = [carry_out(cleanup, survey, now, role="head") for survey in surveys]
-        if all(successes):
-            has_recent = any(batch.n_recent for survey in surveys for batch in survey.batches)
-            self._state_at_last_cleanup[day_obs] = (signature, confirmed.date()) if has_recent else signature
+        has_recent_files = any(batch.n_recent for survey in surveys for batch in survey.batches)
+        if all(successes) and not has_recent_files:
+            self._state_at_last_cleanup[day_obs] = signature
+        return all(successes)

@@ -371,6 +371,22 @@ async def test_the_head_cleans_up_only_while_no_exposures_arrive(results, folder
     assert not folder.exists(last["mosaic"])
 
 
+async def test_the_head_asks_about_each_night_once_a_day(results, folder, tmp_path):
+    """The ledger of a night of LSSTCam has 800,000 rows, and a year has 365 nights."""
+    store_exposure(results, folder, OLD_NIGHT)
+    results.put_summary(make_summary(day_obs=CAMERA.day_obs_at(LATER), gathered_at=LATER - timedelta(hours=2)))
+    settings = ServiceSettings(make_cleanup=lambda store: Cleanup(CAMERA, store, folder, tmp_path, EVERYTHING))
+    task, statements = IdleCleanup(LeaderContext(CAMERA, None, results, settings=settings)), []
+    sa.event.listen(results.engine, "before_cursor_execute", lambda *arguments: statements.append(arguments[2]))
+
+    reads_ledger = []
+    for elapsed in (timedelta(0), timedelta(minutes=15), timedelta(days=1)):
+        statements.clear()
+        await task.run_once(LATER + elapsed, elapsed=elapsed)
+        reads_ledger.append(any("written_file" in statement for statement in statements))
+    assert reads_ledger == [True, False, True]
+
+
 async def test_the_head_pauses_when_the_clock_and_the_dates_of_the_camera_jump_together(folder, tmp_path):
     results = open_results(str(tmp_path / "results.sqlite"))
     keys = store_exposure(results, folder, LAST_NIGHT)
