@@ -1,13 +1,15 @@
 """An exposure among the others of its history, and the groups of those with which it is compared."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import lru_cache
 from typing import NamedTuple
 
 import numpy as np
 
-from payloads.verdict.baselines import ExposureHistory
+from payloads.verdict.baselines import ExposureHistory, NightBaselines
 from payloads.verdict.estimators import Array
-from payloads.verdict.features.models import SIMILAR_TIME_RATIO, Features
+from payloads.verdict.features.models import SIMILAR_TIME_RATIO, Features, Units
+from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.table import ExposureTable, Mask
 
 MAX_RECENT_S = 1800.0
@@ -61,6 +63,12 @@ class Peers(NamedTuple):
         return self.tonight & self.same_setup
 
 
+@cache_by_identity
+def _get_converter(night: NightBaselines) -> Callable[[Units], NightBaselines]:
+    """Return a night's cached `in_units`. After a new gain, each verdict would otherwise convert hundreds of nights."""
+    return lru_cache(maxsize=2)(night.in_units)
+
+
 class Night:
     """The table of an exposure and of its history, in the exposure's units.
 
@@ -78,7 +86,7 @@ class Night:
         records = (*history.accepted, *history.same_field, *history.tonight, features)
         by_position = {record.position: record for record in records}
         self.table = ExposureTable(by_position.values(), features.setup.units)
-        self.earlier_nights = [night.in_units(features.setup.units) for night in history.nights]
+        self.earlier_nights = [_get_converter(night)(features.setup.units) for night in history.nights]
         self.nights_in_setup = [
             night for night in self.earlier_nights if night.configuration == features.setup.configuration
         ]

@@ -7,8 +7,10 @@ import numpy as np
 import pytest
 from typer.testing import CliRunner
 
-from payloads.verdict.baselines import summarise_night
+from payloads.verdict.baselines import ExposureHistory, summarise_night
+from payloads.verdict.features.models import Units
 from payloads.verdict.judge import judge_features
+from payloads.verdict.peers import Night
 from rapid.cli import app
 from rapid.judging.verdicts import judge_stored_night, judge_summary
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
@@ -162,3 +164,10 @@ def test_the_features_of_an_older_summary_do_not_replace_newer_ones(results):
     store.put(summary.model_copy(update={"version": 2}), final)
     store.put(summary, make_features(0, fwhm=9.0))
     assert store.get(summary) == final
+
+
+def test_earlier_nights_are_converted_to_new_units_once_and_not_for_each_verdict():
+    first, second = (make_features(number) for number in range(2))
+    earlier = summarise_night([first], first.setup.configuration).model_copy(update={"units": Units(pixel_arcsec=7.0)})
+    nights = [Night(record, ExposureHistory(nights=[earlier])).earlier_nights[0] for record in (first, second)]
+    assert nights[0] is nights[1] is not earlier
