@@ -11,6 +11,7 @@ from rapid.base.text.plain_text import PlainOutput, format_error_message
 from rapid.cli.commands import COMMAND_WORDS, SHOWS_ALL_COMMANDS, RapidGroup
 from rapid.cli.config_option import use_settings_file
 from rapid.cli.options import parse_path
+from rapid.cli.timeouts import exit_if_abandoned
 from rapid.errors import RapidError
 from rapid.redaction import RedactedOutput
 from rapid.system.default_camera import report_default_camera
@@ -87,6 +88,7 @@ def main() -> None:
     except SystemExit as end:
         if end.code in {0, None}:  # an error stays one sentence
             report_default_camera()
+            exit_if_abandoned(0)
         raise
     except RapidError as error:
         message = format_error_message(error.message)

@@ -4,7 +4,7 @@ from contextlib import closing
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
-from rapid.cli.timeouts import STORE_TIMEOUT_S, call_in_background
+from rapid.cli.timeouts import call_with_timeout
 from rapid.errors import RapidError
 from rapid.stores.retention.space import DiskForecast
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 def read_disk_forecasts(settings: "RoleSettings") -> list[DiskForecast]:
     """Return the forecast for each local disk and each limit; an empty list if the stores cannot be read from here."""
     try:
-        return call_in_background(lambda: _make_forecasts(settings)).result(STORE_TIMEOUT_S)
+        return call_with_timeout(_make_forecasts, settings)
     except (RapidError, OSError):
         return []  # `rapid status` reports an unavailable store separately, under "Needs attention".
 

@@ -4,14 +4,14 @@ import contextlib
 from datetime import UTC, datetime
 
 from rapid.base.text.plain_text import one_line
-from rapid.cli.timeouts import STORE_TIMEOUT_S, call_in_background
+from rapid.cli.timeouts import STORE_TIMEOUT_S, call_with_timeout
 from rapid.errors import RapidError
 
 
 def describe_firing_alerts(results_url: str, camera: str) -> list[str] | None:
     """Return a line for each firing alert, or for the reason why they cannot be read; None without a results store."""
     try:
-        return call_in_background(lambda: _read_alerts(results_url, camera)).result(STORE_TIMEOUT_S)
+        return call_with_timeout(_read_alerts, results_url, camera)
     except TimeoutError:
         return [f"alerts cannot be read: the results store did not respond within {STORE_TIMEOUT_S:g} s"]
     except (RapidError, OSError) as error:

@@ -4,7 +4,7 @@ import contextlib
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from rapid.cli.timeouts import STORE_TIMEOUT_S, call_in_background
+from rapid.cli.timeouts import call_with_timeout
 from rapid.errors import RapidError
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ class RecentResults:
 def read_recent_results(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResults:
     """Return the results around an exposure. They are empty if the store cannot be read, which the alerts' line reports."""
     try:
-        return call_in_background(lambda: _read(settings, camera, exposure_id)).result(STORE_TIMEOUT_S)
+        return call_with_timeout(_read, settings, camera, exposure_id)
     except (RapidError, OSError):
         return RecentResults()
 

@@ -2,14 +2,14 @@
 
 import contextlib
 
-from rapid.cli.timeouts import STORE_TIMEOUT_S, call_in_background
+from rapid.cli.timeouts import call_with_timeout
 from rapid.errors import RapidError
 
 
 def read_due_nights(results_url: str, camera: str) -> dict[int, str | None]:
     """Return the nights whose grades are being renewed, each with the reason if that has failed."""
     try:
-        return call_in_background(lambda: _read(results_url, camera)).result(STORE_TIMEOUT_S)
+        return call_with_timeout(_read, results_url, camera)
     except (RapidError, OSError):  # The line of the alerts reports this.
         return {}
 

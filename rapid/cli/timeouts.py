@@ -1,28 +1,34 @@
 """Call a function with a timeout, for commands that must finish even if a store does not respond."""
 
+import os
+import sys
 import threading
 from collections.abc import Callable
-from concurrent.futures import Future
-from typing import TypeVar
+from contextlib import suppress
+from typing import ParamSpec, TypeVar
 
+P = ParamSpec("P")
 Result = TypeVar("Result")
 
 STORE_TIMEOUT_S = 10.0
 
+_has_abandoned_call = threading.Event()
 
-def call_in_background(function: Callable[[], Result]) -> Future[Result]:
-    """Start a call in the background; wait for it with ``result(STORE_TIMEOUT_S)``.
 
-    It runs in a daemon thread, because a call to an unresponsive disk cannot be interrupted and must not keep the command
-    from exiting.
-    """
-    future: Future[Result] = Future()
+def call_with_timeout(function: Callable[P, Result], *args: P.args, **kwargs: P.kwargs) -> Result:
+    """Return the result of a call, or raise `TimeoutError` after `STORE_TIMEOUT_S` and leave it running."""
+    from rapid.base.runtime.threads import start_in_thread
 
-    def run() -> None:
-        try:
-            future.set_result(function())
-        except Exception as error:  # noqa: BLE001 - the caller gets it from the future
-            future.set_exception(error)
+    try:
+        return start_in_thread(function, *args, **kwargs).result(STORE_TIMEOUT_S)
+    except TimeoutError:
+        _has_abandoned_call.set()
+        raise
 
-    threading.Thread(target=run, daemon=True).start()
-    return future
+
+def exit_if_abandoned(status: int) -> None:
+    """End the process at once if a call was left running. Python's finalisation aborts if that is in compiled code."""
+    if _has_abandoned_call.is_set():
+        with suppress(OSError):
+            sys.stdout.flush()
+        os._exit(status)
