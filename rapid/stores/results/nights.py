@@ -20,7 +20,7 @@ class NightCounts:
 
     def __init__(self, fetch: Fetch, *conditions: sa.ColumnElement[bool]) -> None:
         self._fetch, self._conditions = fetch, conditions
-        self._cache: dict[tuple[str, int], tuple[int, int]] = {}
+        self._cache: dict[str, dict[int, tuple[int, int]]] = {}
 
     def of(self, camera: str) -> list[tuple[int, int]]:
         """Return day_obs and number of exposures of every night of a camera, newest first."""
@@ -30,15 +30,12 @@ class NightCounts:
         change_count_by_night = {
             row.day_obs: int(row.n) for row in self._fetch(change_counts.group_by(changes.day_obs))
         }
-        counts = []
-        for day_obs in nights:
-            change_count, count = self._cache.get((camera, day_obs), (-1, 0))
-            if change_count != change_count_by_night.get(day_obs, 0):
-                change_count, count = change_count_by_night.get(day_obs, 0), self._count_exposures(camera, day_obs)
-                self._cache[camera, day_obs] = change_count, count
-            if count:
-                counts.append((day_obs, count))
-        return counts
+        cache = self._cache.setdefault(camera, {})
+        present = {day_obs: change_count_by_night.get(day_obs, 0) for day_obs in nights}
+        if changed := [day_obs for day_obs in nights if day_obs not in cache or cache[day_obs][0] != present[day_obs]]:
+            counts = self._count_exposures(camera, changed)
+            cache |= {day_obs: (present[day_obs], counts.get(day_obs, 0)) for day_obs in changed}
+        return [(day_obs, cache[day_obs][1]) for day_obs in nights if cache[day_obs][1]]
 
     def _list_nights(self, camera: str) -> list[int]:
         """Return the nights, newest first, with one look-up in the index for each."""
@@ -54,10 +51,11 @@ class NightCounts:
         nights = newest.union_all(sa.select(older.scalar_subquery()).where(newest.c.day_obs.is_not(None)))
         return [row.day_obs for row in self._fetch(sa.select(nights.c.day_obs)) if row.day_obs is not None]
 
-    def _count_exposures(self, camera: str, day_obs: int) -> int:
+    def _count_exposures(self, camera: str, days: list[int]) -> dict[int, int]:
         columns = schema.exposure_summary.c
-        count_query = sa.select(sa.func.count(sa.distinct(columns.seq_num)).label("n")).where(*self._conditions)
-        return int(self._fetch(count_query.where(columns.camera == camera, columns.day_obs == day_obs))[0].n)
+        query = sa.select(columns.day_obs, sa.func.count(sa.distinct(columns.seq_num))).group_by(columns.day_obs)
+        query = query.where(columns.camera == camera, columns.day_obs.in_(days), *self._conditions)
+        return dict(map(tuple, self._fetch(query)))
 
 
 def without_index(exposure: sa.Column[Any]) -> sa.ColumnElement[Any]:

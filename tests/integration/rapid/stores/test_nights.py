@@ -36,7 +36,7 @@ def test_nights_are_counted_again_only_after_a_change(results, monkeypatch):
     counted = []
     count = results._night_counts._count_exposures
     monkeypatch.setattr(
-        results._night_counts, "_count_exposures", lambda *night: counted.append(night[1]) or count(*night)
+        results._night_counts, "_count_exposures", lambda *night: counted.extend(night[1]) or count(*night)
     )
     results.put_summary(summary(20261117, 2))
     assert results.nights("LSSTCam")[-1] == (20261117, 2)
