@@ -258,4 +258,4 @@ class DisplaySettings(DisplayOptions):
         gt=0,
         description="Maximum number of events by which a slow browser may fall behind before it must reconnect.",
     )
-    history: int = Field(default=4096, gt=0, description="Number of events kept for browsers that reconnect.")
+    history: int = Field(default=4096, gt=0, description="Maximum number of events kept for browsers that reconnect.")

@@ -22,6 +22,9 @@ from rapid.board.dispatch.redis_operation import stream_position
 WAKEUPS_PER_ITERATION = 4
 """Number of browsers woken per iteration of the event loop. It is small, because a request needs dozens of iterations."""
 
+MAX_HISTORY_BYTES = 16_000_000
+"""Maximum size of the events that are kept, all of which a browser may get at once. A visit of LSSTCam has about 1 MB."""
+
 
 @dataclass(frozen=True)
 class ServerSentEvent:
@@ -139,7 +142,8 @@ class EventBroadcaster:
 
     def __init__(self, *, history_length: int, max_queued_events: int, max_browsers: int | None = None) -> None:
         self._max_browsers = max_browsers
-        self._history: deque[ServerSentEvent] = deque(maxlen=history_length)
+        self._history: deque[ServerSentEvent] = deque()
+        self._history_length, self._history_bytes = history_length, 0
         self._max_queued_events = max_queued_events
         self._subscriptions: set[Subscription] = set()
         self._wake_queue = _WakeQueue()
@@ -159,14 +163,18 @@ class EventBroadcaster:
     def start_at(self, event_id: str) -> None:
         """Clear the history, and begin it after ``event_id``. Browsers get earlier changes by loading their page's data."""
         self._history.clear()
+        self._history_bytes = 0
         self._history_start = stream_position(event_id) if event_id else (0, 0)
 
     def publish(self, message: ServerSentEvent) -> None:
         """Send a message to every browser. Never blocks."""
         if message.position is not None:
-            if len(self._history) == self._history.maxlen:
-                self._history_start = self._history[0].position or self._history_start
             self._history.append(message)
+            self._history_bytes += len(message.frame)
+        while len(self._history) > self._history_length or self._history_bytes > MAX_HISTORY_BYTES:
+            oldest = self._history.popleft()
+            self._history_bytes -= len(oldest.frame)
+            self._history_start = oldest.position or self._history_start
         for subscription in self._subscriptions:
             subscription.push(message)
 

@@ -53,7 +53,7 @@ PLACES_PER_EPOCH = 1_000_000
 """Step of the sort key from one epoch of the camera's clock to the next. It exceeds all differences within a night."""
 
 MAX_EXPOSURES_WITH_DETECTOR_DATA = 48
-"""Number of exposures whose per-detector data stay in memory (15 MB for LSSTCam). Older ones are read from the store."""
+"""Number of exposures whose per-detector data stay in memory. Older ones are read from the store."""
 
 
 def order_in_night(exposure_id: int) -> tuple[int, int]:
@@ -479,7 +479,7 @@ class LiveNight:
             self._ids_with_detector_data.discard(oldest)
             for batch in self.exposures[oldest].batches.values():
                 if batch.summary is not None:
-                    batch.detector_statuses = {}
+                    batch.detector_statuses, batch.provisional_verdict = {}, None
 
     def _register_update(self, exposure_id: int, at: datetime | None, clock_epoch: int = 0) -> LiveExposure:
         live_exposure = self.exposures.setdefault(exposure_id, LiveExposure(exposure_id))

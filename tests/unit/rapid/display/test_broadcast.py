@@ -136,3 +136,11 @@ async def test_a_throttled_viewer_is_not_disconnected_as_slow():
         broadcaster.publish(make_event(n))
     broadcaster.close()
     assert await viewers == [list(range(30))] * 200
+
+
+def test_a_browser_that_was_away_for_hours_of_a_large_camera_loads_its_page_again():
+    broadcaster = EventBroadcaster(history_length=4096, max_queued_events=10)
+    for number in range(1, 101):
+        broadcaster.publish(ServerSentEvent.make("exposures", "x" * 1_000_000, event_id=f"{number}-0"))
+    assert broadcaster.missed_since("1-0") is None
+    assert len(broadcaster.missed_since("90-0")) == 10
