@@ -110,6 +110,11 @@ class PublishedNight:
             entry = self._exposures.get(exposure)
             return entry is not None and pipeline in entry.versions
 
+    def has_rows(self, camera: str) -> bool:
+        """Whether a camera's table has any row. Unlike `get_rows`, it is quick enough to be asked for each summary."""
+        with self._lock:
+            return any(exposure.rows.get(camera) for exposure in self._exposures.values())
+
     def get_rows(self, camera: str) -> dict[str, Row]:
         """Return the rows of a camera's table, by sequence number as text, in order.
 

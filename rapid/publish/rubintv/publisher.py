@@ -219,7 +219,7 @@ class RubinTVPublisher:
             self._record_unsent(update)
         gathered_at = update.gathered_at if isinstance(update, ExposureSummary) and update.version == 1 else None
         for number, camera in enumerate(self.catalogue.cameras):
-            if not camera.columns or (camera.rows == "with_products" and not night.get_rows(camera.name)):
+            if not camera.columns or (camera.rows == "with_products" and not night.has_rows(camera.name)):
                 continue
             included_rows: list[SentRow] = []  # the versions in the document when it was built
             self._outbox.enqueue(

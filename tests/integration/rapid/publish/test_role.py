@@ -22,6 +22,7 @@ from rapid.errors import NotFoundError, StoreError
 from rapid.publish.outbox import Outbox
 from rapid.publish.role import Publisher
 from rapid.publish.rubintv.channels import load_catalogue
+from rapid.publish.rubintv.night import PublishedNight
 from rapid.publish.rubintv.publisher import BucketDestination, RubinTVPublisher
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus
@@ -221,6 +222,17 @@ def test_a_restart_does_not_make_the_pictures_of_the_whole_night_again(valkey, b
     asyncio.run(scenario())
     # 2 has a newer summary, 3 and 4 were among the last uploads, and 5 was missing.
     assert [number for number in range(1, 6) if bucket.get(MOSAIC.format(number)) == b"earlier"] == [1]
+
+
+def test_reading_a_night_does_not_build_its_tables_for_each_summary(results, products, tmp_path, monkeypatch):
+    built = []
+    monkeypatch.setattr(PublishedNight, "get_rows", lambda _night, camera: built.append(camera))
+    bucket, camera = open_products(str(tmp_path / "bucket")), load_camera("LSSTCam")
+    outbox = Outbox(BucketDestination(bucket))
+    rubintv = RubinTVPublisher(load_catalogue("LSSTCam"), camera, results, products, bucket, outbox)
+    assert rubintv.put(store_summary(results, products, 1), day_obs=DAY)
+    assert outbox.holds(TABLE)
+    assert built == []
 
 
 def test_an_outage_of_the_bucket_blocks_nothing(valkey, board, results, products, tmp_path):
