@@ -6,9 +6,9 @@
 roles
     The real head, gather, publisher and display run on Valkey and PostgreSQL, with the limits of the chart. The workers
     of `stand_ins.py` return the complete results that `season_recording.py` records, for 189 CCDs. They play calibrations
-    and visits for some minutes without idle time. The database is then filled with a year of copies, and they play the
-    end of its last night. That year has every summary, but the results of only one CCD, because all would take most of a
-    terabyte. The publisher is then busy throughout, because it draws the pictures of two nights of copies.
+    and visits for some minutes without idle time. The night is then filled with copies, and they play its end; once more
+    after a year of copies has been added. That year has every summary, but the results of only one CCD, because all would
+    take most of a terabyte.
 worker
     A real worker measures one CCD again and again.
 queue
@@ -16,17 +16,18 @@ queue
     LATISS. The active optics asks for every visit's wavefronts. Valkey and the job queue are real. The roles are stand-ins,
     which send the recorded messages of real ones (`tests/season`).
 
-The exit status is 1 if a store exceeds `rapid cluster plan` by a quarter, if a role exceeds its limit, or if a role grows.
+The exit status is 1 if a store exceeds `rapid cluster plan` by a quarter, if a role would exceed its limit within a night, or
+if the worker grows.
 """
 
 import argparse
 import sys
 import tempfile
 import time
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import closing
 from datetime import UTC, datetime, timedelta
-from itertools import takewhile
+from itertools import islice
 from pathlib import Path
 from statistics import median
 
@@ -35,9 +36,10 @@ import redis
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
+from role_costs import measure_cpu_ms
 from season_recording import read_jobs
-from season_roles import ROLES, PlayedNight, measure_starts_and_pages, play_night, read_memory_limits_mb
-from season_stores import EXPOSURES_PER_NIGHT, fill_season, list_largest_tables, vacuum
+from season_roles import PlayedNight, measure_starts_and_pages, play_night, read_memory_limits_mb, settle_night
+from season_stores import EXPOSURES_PER_NIGHT, fill_bucket, fill_two_nights, fill_year, list_largest_tables, vacuum
 from sky_raws import CAMERA_NAME, DAY_OBS, SharedPixelRaws, make_calibration_blocks, make_science_block, plan_exposures
 from stand_ins import RecordedJob, Recording
 from whole_system import measure_private_memory, stage_exposure, start_system
@@ -81,11 +83,13 @@ def find_growth(name: str, memory_mb: list[float]) -> Iterator[str]:
             yield f"{name} has grown from {early:.0f} to {late:.0f} MB"
 
 
-def limit_time(exposures: list[PlannedExposure], *, n_min: int, minutes: float) -> Iterator[PlannedExposure]:
+def limit_time(exposures: Iterable[PlannedExposure], *, n_min: int, minutes: float) -> Iterator[PlannedExposure]:
     """Yield some exposures, and then more until the time is over."""
     end_s = time.monotonic() + 60 * minutes
-    yield from exposures[:n_min]
-    yield from takewhile(lambda _: time.monotonic() < end_s, exposures[n_min:])
+    for number, exposure in enumerate(exposures, 1):
+        yield exposure
+        if number >= n_min and time.monotonic() > end_s:
+            return
 
 
 def check_stores(night: PlayedNight, jobs: list[RecordedJob], options: argparse.Namespace) -> Iterator[str]:
@@ -127,9 +131,18 @@ def check_stores(night: PlayedNight, jobs: list[RecordedJob], options: argparse.
 
 
 def check_memory(night: PlayedNight, first_visit: int) -> Iterator[str]:
-    """Yield a message for each role that has grown during the visits, or has exceeded its limit."""
-    for role in ROLES:
-        yield from find_growth(role, [sample[role] for sample in night.memory_mb[first_visit:]])
+    """Extrapolate each role's memory to the end of the night, and yield a message if that exceeds its limit.
+
+    The display and the publisher hold the night, and the head its last 400 exposures, so a short play never sees them level.
+    """
+    fifth = (len(night.memory_mb) - first_visit) // 5
+    for role, limit_mb in read_memory_limits_mb().items() if 5 * fifth >= MIN_EXPOSURES_FOR_GROWTH else ():
+        memory_mb = [sample[role] for sample in night.memory_mb]
+        earlier, late = median(memory_mb[-2 * fifth : -fifth]), median(memory_mb[-fifth:])
+        at_dawn = late + max(late - earlier, 0.0) / fifth * (EXPOSURES_PER_NIGHT - len(memory_mb))
+        print(f"{role}: {earlier:.0f} and then {late:.0f} MB, extrapolated {at_dawn:.0f} of {limit_mb:.0f} MB at dawn")
+        if at_dawn > limit_mb:
+            yield f"{role} would exceed its limit before the end of the night"
     yield from check_limits(night)
 
 
@@ -144,6 +157,8 @@ def expire_details(results: ResultsStore, folder: Path, camera: Camera, *, n_vis
     """Let the details of the played night expire, and print what that frees."""
     policy, now = RetentionPolicy({FileCategory.DETAILS: 0}), datetime.now(UTC) + timedelta(days=2)
     cleanup = Cleanup(camera, results, open_products(str(folder / "data/products")), folder / "calibs", policy)
+    listing_ms = measure_cpu_ms(lambda: cleanup.survey_night(DAY_OBS, now), [])
+    print(f"The cleanup lists the files of a visit in {listing_ms / 1000 / n_visits:.2f} core-s.")
     vacuum(results.engine, is_full=True)
     print(
         "Largest tables:",
@@ -170,7 +185,7 @@ def measure_roles(folder: Path, options: argparse.Namespace) -> Iterator[str]:
     recording = Recording(job for job in jobs if job.result.detector in science_ids and not job.result.is_build)
     calibrations, first_visit = make_calibration_blocks(*[options.calibrations] * 3), 3 * options.calibrations
     planned = plan_exposures(
-        [*calibrations, make_science_block(EXPOSURES_PER_NIGHT + options.visits)], n_detectors=options.ccds
+        [*calibrations, make_science_block(EXPOSURES_PER_NIGHT + 2 * options.visits)], n_detectors=options.ccds
     )
 
     with serve_postgres() as url, closing(open_results(url)) as results:
@@ -185,26 +200,30 @@ def measure_roles(folder: Path, options: argparse.Namespace) -> Iterator[str]:
 
         n_visits, shown_id = len(night.sizes) - first_visit, planned[first_visit].exposure_id
         fifth = max(n_visits // 5, 1)
-        early = night.measure_costs(slice(first_visit + fifth, first_visit + 2 * fifth))
-        late = night.measure_costs(slice(-fifth, None)) | measure_starts_and_pages(folder, url, shown_id)
+        costs = {"first visits": night.measure_costs(slice(-fifth, None))}
+        costs["first visits"] |= measure_starts_and_pages(folder, url, shown_id)
         expire_details(results, folder, recording.camera, n_visits=n_visits)
 
-        fill_season(results.engine, n_nights=options.year_nights, n_played=len(night.sizes), detector=0)
-        size_gb = DatabaseSize(results.engine).measure_bytes() / 1e9
-        print(f"\nWith {options.year_nights} earlier nights, the database has {size_gb:.1f} GB.", flush=True)
-        exposures = limit_time(
-            planned[EXPOSURES_PER_NIGHT:][: options.visits], n_min=MIN_VISITS, minutes=options.minutes / 3
-        )
-        last_night = play_night(folder, url, recording, exposures, busy_role="publish")
-        yield from check_limits(last_night)
-        after_year = last_night.measure_costs(slice(None)) | measure_starts_and_pages(folder, url, shown_id)
+        remaining = iter(planned[EXPOSURES_PER_NIGHT:])
 
-    print(f"{'':32} {'early':>9} {'late':>9} {'a year on':>9}")
-    for name in after_year:
-        print(
-            f"{name:32}",
-            *(f"{costs[name]:9.2f}" if name in costs else f"{'':9}" for costs in (early, late, after_year)),
-        )
+        def play_end_of_night(column: str) -> Iterator[str]:
+            size_gb = DatabaseSize(results.engine).measure_bytes() / 1e9
+            print(f"For the column '{column}', the database has {size_gb:.1f} GB.", flush=True)
+            settle_night(folder, url)
+            last = limit_time(islice(remaining, options.visits), n_min=MIN_VISITS, minutes=options.minutes / 4)
+            end = play_night(folder, url, recording, last)
+            costs[column] = end.measure_costs(slice(None)) | measure_starts_and_pages(folder, url, shown_id)
+            return check_limits(end)
+
+        fill_two_nights(results.engine, n_played=len(night.sizes), detector=0)
+        fill_bucket(folder / "rubintv")
+        yield from play_end_of_night("a whole night")
+        fill_year(results.engine, n_nights=options.year_nights, detector=0)
+        yield from play_end_of_night("a year on")
+
+    print(f"\n{'':36}", *(f"{column:>13}" for column in costs))
+    for name in costs["a year on"]:
+        print(f"{name:36}", *(f"{column[name]:13.2f}" for column in costs.values()))
 
 
 def measure_worker(folder: Path, options: argparse.Namespace) -> Iterator[str]:

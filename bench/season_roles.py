@@ -17,13 +17,19 @@ import yaml
 from kubernetes.utils import parse_quantity
 from role_costs import RAPID, measure_cpu_ms, read_cpu_ms, start_role
 from season_stores import measure_bytes
-from sky_raws import CAMERA_NAME
+from sky_raws import CAMERA_NAME, DAY_OBS
 from slow_bucket import BUCKET
 from stand_ins import TIMEOUT_S, Recording, Summit
 from whole_system import list_processes
 
+from rapid.board.dispatch.models import PROMPT
 from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
+from rapid.gather.settling.settler import Settler
+from rapid.stores.products.store import open_products
+from rapid.stores.results.due import NightKey
+from rapid.stores.results.due_schema import DueWork
 from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
@@ -83,10 +89,8 @@ def read_memory_limits_mb() -> dict[str, float]:
     return limits
 
 
-def play_night(
-    folder: Path, url: str, recording: Recording, exposures: Iterable[PlannedExposure], *, busy_role: str = ""
-) -> PlayedNight:
-    """Start the roles in a folder, and send exposures through them without idle time. A ``busy_role`` is not awaited."""
+def play_night(folder: Path, url: str, recording: Recording, exposures: Iterable[PlannedExposure]) -> PlayedNight:
+    """Start the roles in a folder, and send exposures through them without idle time."""
     raws = folder / BUCKET
     raws.mkdir(parents=True, exist_ok=True)
     # No timeout makes a provisional summary, so that a slow machine does the same work.
@@ -115,9 +119,7 @@ def play_night(
         with redis.Redis.from_url(supervisor.redis_url) as client:
             client.config_set("maxmemory", read_summit_limit())
 
-        summit = Summit(
-            supervisor, recording, results, BUILT_IN_COSTS["quicklook"].core_s, on_idle=sample, busy_role=busy_role
-        )
+        summit = Summit(supervisor, recording, results, BUILT_IN_COSTS["quicklook"].core_s, on_idle=sample)
         schedule = ((exposure, ARRIVAL_S) for exposure in exposures)
         timelines = asyncio.run(summit.run(schedule, len(recording.camera.science_ids)))
     night.delays_s = [timeline["verdict displayed"][0] for timeline in timelines]
@@ -128,6 +130,14 @@ def read_server_cpu_s(url: str) -> float:
     """Return the CPU time of PostgreSQL so far."""
     server = server_process(url)
     return (read_cpu_ms([server]) - read_cpu_ms([])) / 1000
+
+
+def settle_night(folder: Path, url: str) -> None:
+    """Judge the played night with hindsight, as the gather does between exposures."""
+    with closing(open_results(url)) as results:
+        settler = Settler(results, open_products(str(folder / "data/products")), load_camera(CAMERA_NAME))
+        settler.store.mark([NightKey(CAMERA_NAME, PROMPT, DAY_OBS)], DueWork.HINDSIGHT)
+        list(settler.settle([DAY_OBS]))
 
 
 def measure_starts_and_pages(folder: Path, url: str, exposure_id: int) -> dict[str, float]:
@@ -144,6 +154,7 @@ def measure_starts_and_pages(folder: Path, url: str, exposure_id: int) -> dict[s
         "list of trends": "/api/trends/metrics",
     }
     costs, servers = {}, [server_process(url)]
+    costs["hindsight of the night [core-s]"] = measure_cpu_ms(partial(settle_night, folder, url), servers)
     with EmbeddedValkey(folder / "data/valkey") as valkey:
         settings = {"CAMERA": CAMERA_NAME, "RESULTS_URL": url, "REDIS_URL": valkey.url, "DATA": folder / "data"}
         settings |= {"RAWS": folder / BUCKET, "PUBLISH_RUBINTV": folder / "rubintv", "LOG_LEVEL": "ERROR"}

@@ -137,12 +137,11 @@ class Summit:
         ccd_s: float,
         *,
         on_idle: Callable[[], object] = lambda: None,
-        busy_role: str = "",
     ) -> None:
-        """``on_idle`` is called after each exposure, when all roles but the ``busy_role`` have finished their work."""
+        """``on_idle`` is called after each exposure, when all roles have finished their work."""
         self._supervisor, self._recording, self._results, self._ccd_s = supervisor, recording, results, ccd_s
         self._on_idle = on_idle
-        self._wait_until_idle = partial(wait_until_idle, supervisor, busy_role=busy_role)
+        self._wait_until_idle = partial(wait_until_idle, supervisor)
         self._ledger = FileLedger(results.engine, open_products(supervisor.settings.products))
         pids = {name.rstrip("0123456789-."): pid for name, pid in supervisor.processes().items()}
         self._processes = [*(psutil.Process(pids[role]) for role in ROLES), psutil.Process()]

@@ -107,11 +107,11 @@ def follow_events(job_queue: JobQueue) -> Iterator[Event]:
     sys.exit(f"There was no event for {EVENT_TIMEOUT_S:.0f} s.")
 
 
-def wait_until_idle(supervisor: Supervisor, *, interval_s: float = 2.0, busy_role: str = "") -> float:
-    """Wait until the roles but one are idle, as between two exposures; return their CPU time so far [s]."""
+def wait_until_idle(supervisor: Supervisor, *, interval_s: float = 2.0) -> float:
+    """Wait until the roles are idle, as between two exposures; return their CPU time so far [s]."""
 
     def add_up() -> float:
-        return sum(cpu_s for label, cpu_s in measure_cpu_s(supervisor).items() if label != busy_role)
+        return sum(measure_cpu_s(supervisor).values())
 
     previous_s, cpu_s = -math.inf, add_up()
     while cpu_s - previous_s > MAX_IDLE_CORES * interval_s:
