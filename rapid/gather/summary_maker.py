@@ -54,6 +54,8 @@ class SummaryMaker:
     ----------
     steps, pairing_steps, requirements
         As for `Gatherer`.
+    defers_verdicts
+        Whether the measured exposures of the sky get only their features, because the caller judges them with hindsight.
 
     Attributes
     ----------
@@ -70,6 +72,7 @@ class SummaryMaker:
         requirements: Path | None,
         pairing_steps: tuple[SummaryStep, ...] = (),
         draws_mosaics: bool = True,
+        defers_verdicts: bool = False,
     ) -> None:
         self._results = results
         self.recent_results = RecentResults(results.engine)
@@ -79,6 +82,7 @@ class SummaryMaker:
         self._pairing_steps = pairing_steps
         self._requirements = requirements
         self._draws_mosaics = draws_mosaics
+        self._defers_verdicts = defers_verdicts
         self._drawing_lock, self._array_pool = threading.Lock(), ArrayPool()
 
     def make_summary(self, gather_job: GatherJob) -> ExposureSummary:
@@ -141,7 +145,10 @@ class SummaryMaker:
         self._add_field_metrics(summary, detector_results)
         self._run_steps(self._pairing_steps, summary)
         self._run_steps(self._steps, summary)
-        add_verdict(summary, self.recent_results, detector_results, requirements=self._requirements)
+        is_deferred = self._defers_verdicts and summary.n_finished > 0
+        add_verdict(
+            summary, self.recent_results, detector_results, requirements=self._requirements, is_deferred=is_deferred
+        )
         _add_provenance(summary, detector_results, start_s=start_s)
 
         # Store the database row first. The results store refuses it if another gather has taken over the lease, and the

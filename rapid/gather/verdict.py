@@ -22,10 +22,12 @@ def add_verdict(
     detector_results: Iterable[DetectorResult],
     *,
     requirements: Path | None = None,
+    is_deferred: bool = False,
 ) -> None:
     """Compute the verdict of a summary, after all its metrics have been added.
 
     If unexpected values make the computation fail, the grade is "Cannot tell" and the verdict gives the reason.
+    ``is_deferred`` is as for `judge_summary`.
 
     Raises
     ------
@@ -36,7 +38,12 @@ def add_verdict(
     try:
         verdict_metrics: dict[str, float] = {}
         summary.verdict = judge_summary(
-            summary, results, found=detector_results, requirements=requirements, measured=verdict_metrics
+            summary,
+            results,
+            found=detector_results,
+            requirements=requirements,
+            measured=verdict_metrics,
+            is_deferred=is_deferred,
         )
         summary.metrics |= verdict_metrics
         add_recognised_sweep(summary, results)

@@ -64,6 +64,7 @@ def judge_summary(
     features: Features | None = None,
     camera: Camera | None = None,
     stores_features: bool = True,
+    is_deferred: bool = False,
 ) -> Verdict | None:
     """Store the features of a summary's exposure and return its verdict; None if it has no science images.
 
@@ -81,6 +82,9 @@ def judge_summary(
         The definition of the summary's camera; None to load it by name.
     stores_features
         False if the given features are the stored ones.
+    is_deferred
+        Whether an exposure with features gets no verdict, because the caller will judge it with hindsight. The caller
+        must first store the baselines of the nights.
 
     Raises
     ------
@@ -103,11 +107,15 @@ def judge_summary(
     else:
         features = _complete(features, summary, store, loaded_requirements)
     star_focus = _read_star_focus(features)
+    if measured is not None:
+        measured.update(star_focus)
+    if is_deferred:
+        store.put(summary, features, with_baselines=False)
+        return None
+
     verdict = series.judge(summary.model_copy(update={"metrics": summary.metrics | star_focus}), features)
     if stores_features:
         store.put(summary, features)
-    if measured is not None:
-        measured.update(star_focus)
     return verdict
 
 

@@ -1,18 +1,20 @@
 """Compute the verdicts on the exposures of one camera, as `rapid up` does when their files arrive in time order.
 
 The calibration exposures are processed first, so that every sky exposure gets the calibs that `rapid up` would
-eventually apply to it. Jobs run in parallel. Summaries are made one at a time and in time order, because a verdict
-depends on the exposures before it. At the end, all exposures are judged again with hindsight.
+eventually apply to it. Jobs run in parallel. Summaries are made one at a time and in time order, because the features
+of an exposure depend on those before it. The exposures of the sky are judged only at the end, with hindsight.
 """
 
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from itertools import groupby, product
 from pathlib import Path
+from typing import NamedTuple
 
+from payloads.verdict.judge import is_judged_by_features
 from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.process_start import end_startup
 from rapid.base.text.plurals import pluralize
@@ -25,6 +27,8 @@ from rapid.gather.decide import summarise
 from rapid.gather.seeing_monitor import SeeingMonitor
 from rapid.gather.steps import list_pairing_steps, list_summary_steps
 from rapid.gather.summary_maker import SummaryMaker
+from rapid.gather.sweep import add_recognised_sweep
+from rapid.gather.verdict import add_verdict
 from rapid.gather.visit_pipeline import VisitPipelineStep
 from rapid.gather.wavefront import WavefrontStep
 from rapid.head.batch_plans import expected_detectors, plan_batches
@@ -36,6 +40,7 @@ from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.explain import CalibUse, explain_calibs
 from rapid.stores.calibs.night_flats import describe_night_flats
 from rapid.stores.products.store import open_products
+from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import CalibState, DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.first_compilation import assist_first_compilation
@@ -75,6 +80,15 @@ class JudgedExposure:
     files: tuple[Path, ...]
     calibs: tuple[str, ...]
     calib_choices: tuple[CalibUse, ...] = ()
+
+
+class _MeasuredExposure(NamedTuple):
+    """The parts of a `JudgedExposure` whose summary may not have a verdict yet."""
+
+    summary: ExposureSummary
+    files: tuple[Path, ...]
+    calibs: tuple[str, ...]
+    choices: tuple[CalibUse, ...]
 
 
 @dataclass(frozen=True)
@@ -148,13 +162,13 @@ async def judge_exposures(
             pairing_steps=list_pairing_steps(wavefront),
             requirements=check_requirements(settings),
             draws_mosaics=False,
+            defers_verdicts=True,
         )
         pool = JobPool(child_settings, results, n_processes=n_processes)
         hindsight = HindsightReporter(results, callbacks.on_verdict, requirements=check_requirements(settings))
-        callbacks = replace(callbacks, on_verdict=hindsight.add)
         try:
             async with assist_first_compilation(callbacks.on_note):
-                await _CameraProcessor(camera, results, pool, summary_maker, callbacks).run(
+                await _CameraProcessor(camera, results, pool, summary_maker, hindsight, callbacks).run(
                     exposures, builds_calibs=settings.build_calibs
                 )
         finally:
@@ -172,12 +186,14 @@ class _CameraProcessor:
         results: ResultsStore,
         pool: JobPool,
         summary_maker: SummaryMaker,
+        hindsight: "HindsightReporter",
         callbacks: ResultCallbacks,
     ) -> None:
         self._camera = camera
         self._results = results
         self._pool = pool
         self._summary_maker = summary_maker
+        self._hindsight = hindsight
         self._callbacks = callbacks
         self._pipeline_registry = default_pipeline_registry()
         self._chooser, self._calib_notes = CalibChooser(results), CalibNotes()
@@ -265,11 +281,12 @@ class _CameraProcessor:
         finished = (detector for detector, outcome in outcomes.items() if isinstance(outcome, dict))
         failed = problems.keys() - {exposure.paths[batch.raws[detector]] for detector in finished}
         files = tuple(path for path in exposure.files if path not in failed)
-        if summary.verdict is not None and summary.n_finished:
+        can_be_judged = summary.verdict is not None or is_judged_by_features(summary, self._camera)
+        if can_be_judged and summary.n_finished:
             results = self._summary_maker.recent_results.results_of(summary)
             calibs = tuple(sorted({kind for result in results for kind in result.provenance.calibs}))
             choices = self._explain_calibs(summary, results[0], files[0]) if summary.is_sky and results else ()
-            self._callbacks.on_verdict(JudgedExposure(summary, summary.verdict, files, calibs, choices))
+            self._hindsight.add(_MeasuredExposure(summary, files, calibs, choices))
         else:
             message = "the exposure has no image that can be judged"
             problems = {path: FileProblem(path, "no_image", message) for path in files} | problems
@@ -356,7 +373,7 @@ class CalibNotes:
 
 
 class HindsightReporter:
-    """Passes on the verdicts of calibration exposures at once, and those of the sky at the end.
+    """Passes on the verdicts of calibration exposures at once, and judges the exposures of the sky at the end.
 
     The last night may have the clearest exposures of a field, so no earlier one is final before it.
     """
@@ -365,20 +382,31 @@ class HindsightReporter:
         self, results: ResultsStore, report: Callable[[JudgedExposure], None], *, requirements: Path | None
     ) -> None:
         self._results, self._report, self._requirements = results, report, requirements
-        self._held: list[JudgedExposure] = []
+        self._held: list[_MeasuredExposure] = []
 
-    def add(self, exposure: JudgedExposure) -> None:
+    def add(self, exposure: _MeasuredExposure) -> None:
         """Add an exposure. Those of the sky must come in time order."""
-        if exposure.summary.is_sky or self._held:
+        if exposure.summary.verdict is None or self._held:
             self._held.append(exposure)
         else:
-            self._report(exposure)
+            self._pass_on(exposure)
 
     def finish(self) -> None:
-        """Report the exposures that are held back."""
+        """Judge and report the exposures that are held back."""
         held, self._held = self._held, []
-        summaries = (exposure.summary for exposure in held)
+        summaries = [exposure.summary for exposure in held]
+        for last in {(summary.day_obs, summary.pipeline): summary for summary in summaries}.values():
+            FeatureStore(self._results.engine).put_baselines(last)
+
         verdicts = judge_with_hindsight(summaries, self._results, requirements=self._requirements)
-        for exposure, (summary, new_verdict) in zip(held, verdicts, strict=True):
-            verdict = new_verdict or exposure.verdict
-            self._report(replace(exposure, summary=summary.model_copy(update={"verdict": verdict}), verdict=verdict))
+        for exposure, (summary, verdict) in zip(held, verdicts, strict=True):
+            summary.verdict = verdict or summary.verdict
+            add_recognised_sweep(summary, self._results)
+            self._pass_on(exposure)
+
+    def _pass_on(self, exposure: _MeasuredExposure) -> None:
+        summary = exposure.summary
+        if summary.verdict is None:  # Hindsight has failed.
+            add_verdict(summary, self._results, self._results.results_of(summary), requirements=self._requirements)
+        if summary.verdict is not None:
+            self._report(JudgedExposure(summary, summary.verdict, exposure.files, exposure.calibs, exposure.choices))
