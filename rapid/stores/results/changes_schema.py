@@ -6,6 +6,7 @@ column ``place``) has received. If both values agree for a night, its summaries 
 """
 
 from collections.abc import Iterable
+from functools import cache
 from typing import Any
 
 import sqlalchemy as sa
@@ -70,5 +71,10 @@ def count_change(connection: sa.Connection, summary: ExposureSummary) -> None:
 
 def increment_counter(connection: sa.Connection, table: Table, keys: dict[str, Any]) -> None:
     """Add one to a counter of changes."""
-    statement: Any = insert_for(connection.dialect)(table).values(**keys, n=1)
-    connection.execute(statement.on_conflict_do_update(index_elements=list(keys), set_={"n": table.c.n + 1}))
+    connection.execute(_increment_statement(insert_for(connection.dialect), table), {**keys, "n": 1})
+
+
+@cache
+def _increment_statement(insert: Any, table: Table) -> Any:
+    """Return the statement of `increment_counter`; building it takes longer than executing it."""
+    return insert(table).on_conflict_do_update(index_elements=table.primary_key, set_={"n": table.c.n + 1})

@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Iterable, Iterator
 from contextlib import contextmanager
+from functools import cache
 from typing import Any
 
 import sqlalchemy as sa
@@ -31,11 +32,17 @@ _LOCK_RESULT = _RESULT_ID.with_only_columns(
     _RESULT.exposure,
     _RESULT.detector,
 ).with_for_update()
-_RESULTS_OF_BATCH = (
-    sa.select(*_LOCK_RESULT.selected_columns)
-    .where(*(_RESULT[name] == sa.bindparam(name) for name in BATCH_COLUMNS))
-    .order_by(_RESULT.detector)
-)
+_IS_MEASURED = _RESULT.pipeline != IMPORTED_PIPELINE
+
+
+@cache
+def _select_results(*names: str, visible: tuple[sa.ColumnElement[bool], ...]) -> sa.Select[Any]:
+    """Return the query for results, with a parameter for each of some columns."""
+    conditions = (_RESULT[name] == sa.bindparam(name) for name in names)
+    return sa.select(*_LOCK_RESULT.selected_columns).where(*conditions, *visible).order_by(_RESULT.detector, _RESULT.id)
+
+
+_RESULTS_OF_BATCH = _select_results(*BATCH_COLUMNS, visible=())
 
 
 def identify_batch(summary: ExposureSummary) -> dict[str, Any]:
@@ -48,7 +55,7 @@ class DetectorResultStore(SqlStore):
 
     def __init__(self, engine: sa.Engine, *, with_imported: bool = False) -> None:
         super().__init__(engine)
-        self._visible_results = () if with_imported else (_RESULT.pipeline != IMPORTED_PIPELINE,)
+        self._visible_results = () if with_imported else (_IS_MEASURED,)
 
     def put_result(self, result: DetectorResult) -> None:
         """Write a detector's result; it replaces an older one of the same run, exposure, pipeline and detector.
@@ -132,16 +139,9 @@ class DetectorResultStore(SqlStore):
         detector: int | None = None,
     ) -> list[DetectorResult]:
         """Return the detector results of an exposure, by detector."""
-        columns = schema.detector_result.c
-        conditions = match_values(
-            (columns.exposure, exposure),
-            (columns.camera, camera),
-            (columns.run, run),
-            (columns.pipeline, pipeline),
-            (columns.detector, detector),
-        )
-        statement = sa.select(*_LOCK_RESULT.selected_columns).where(*conditions, *self._visible_results)
-        return read_results(self._fetch(statement.order_by(columns.detector, columns.id)))
+        values = {"exposure": exposure, "camera": camera, "run": run, "pipeline": pipeline, "detector": detector}
+        given = {name: value for name, value in values.items() if value is not None}
+        return read_results(self._fetch(_select_results(*given, visible=self._visible_results), given))
 
     def results_of(self, summary: ExposureSummary) -> list[DetectorResult]:
         """Return the detector results of a summary's batch."""
@@ -178,11 +178,13 @@ class DetectorResultStore(SqlStore):
 
     def list_without_areas(self, summary: ExposureSummary, exposures: Collection[int]) -> set[int]:
         """Return those of some exposures whose areas have expired, in the run and the pipeline of a summary."""
+        if not exposures:
+            return set()
         statement = sa.select(_RESULT.exposure).filter_by(
             camera=summary.camera, run=summary.run, pipeline=summary.pipeline, has_expired_details=True
         )
         statement = statement.where(_RESULT.exposure.in_(exposures), _RESULT.areas.is_(None))
-        return {row.exposure for row in self._fetch(statement.distinct())} if exposures else set()
+        return {row.exposure for row in self._fetch(statement.distinct())}
 
     def finished_detectors(self, camera: str, exposure: int, *, run: str = "prompt") -> dict[str, frozenset[int]]:
         """Return the detectors of an exposure that have a result, by pipeline, so that they are not enqueued again."""

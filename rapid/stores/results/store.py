@@ -65,6 +65,12 @@ _PREVIOUS = (
     .order_by(_SUMMARY.exposure.desc())
     .limit(1)
 )
+_IS_OF_BATCH = sa.and_(*(_SUMMARY[name] == sa.bindparam(f"of_{name}") for name in BATCH_COLUMNS))
+_IS_OF_VERSION = _SUMMARY.version == sa.bindparam("of_version")
+_DOCUMENT_OF_VERSION = sa.select(_SUMMARY.document).where(_IS_OF_BATCH, _IS_OF_VERSION)
+_NEWEST_VERSION = sa.select(sa.func.max(_SUMMARY.version)).where(_IS_OF_BATCH)
+_MARK_NEWEST = schema.exposure_summary.update().where(_IS_OF_BATCH).values(newest=_IS_OF_VERSION)
+_IS_MEASURED = _SUMMARY.pipeline != IMPORTED_PIPELINE
 
 
 class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
@@ -73,7 +79,7 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
     def __init__(self, engine: sa.Engine, *, with_imported: bool = False) -> None:
         super().__init__(engine, with_imported=with_imported)
         self._decode_summary: Callable[[Any], ExposureSummary] = read_summary
-        self._visible_summaries = () if with_imported else (_SUMMARY.pipeline != IMPORTED_PIPELINE,)
+        self._visible_summaries = () if with_imported else (_IS_MEASURED,)
 
     def ping(self, *, writes: bool = False) -> None:
         """Return once the database responds and, for a caller that writes, is not locked; raises `StoreError`."""
@@ -95,22 +101,18 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
             or if the pipeline was chosen for a wrong image type.
         """
         table = schema.exposure_summary
-        is_same_batch = match_record(table, summary, BATCH_COLUMNS)
+        batch = {f"of_{name}": getattr(summary, name) for name in (*BATCH_COLUMNS, "version")}
         with self._begin("cannot write exposure_summary") as connection:
             # Two versions written at the same time must not both become the newest. SQLite has only one writer anyway.
             self._lock(connection, summary.exposure)
-            stored_query = sa.select(table.c.document).where(is_same_batch & (table.c.version == summary.version))
-            stored_document = connection.execute(stored_query).scalar_one_or_none()
+            stored_document = connection.scalar(_DOCUMENT_OF_VERSION, batch)
             is_overtaken = stored_document is not None and stored_document.get("token", 0) > summary.token
             is_retired = summary.pipeline in lock_changes(connection, summary.camera, summary.exposure).retired
             if is_overtaken or (is_retired and summary.run == "prompt"):
                 description = f"summary {summary.version} of {summary.pipeline} of exposure {summary.exposure}"
                 raise LeaseLostError(f"the lease on {description} was given to another process", what=description)
             upsert(connection, table, [record_to_row(table, summary, newest=True)], (*BATCH_COLUMNS, "version"))
-            newest_version = connection.execute(
-                sa.select(sa.func.max(table.c.version)).where(is_same_batch)
-            ).scalar_one()
-            connection.execute(table.update().where(is_same_batch).values(newest=(table.c.version == newest_version)))
+            connection.execute(_MARK_NEWEST, batch | {"of_version": connection.scalar(_NEWEST_VERSION, batch)})
             if summary.run == "prompt" and summary.verdict is not None:
                 connection.execute(_SUPERSEDE_IMPORT, {"of_camera": summary.camera, "of_exposure": summary.exposure})
             count_change(connection, summary)
