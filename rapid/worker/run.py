@@ -78,8 +78,8 @@ class PreparedRun:
     payloads: list[Payload]
     start: ResourceUsage
     read_header_s: float
-    checksum: Future[str]
-    """The checksum of the raw, which another thread computes while the payloads run."""
+    checksum: Future[str] | None
+    """The checksum of the raw, which another thread computes while the payloads run; None if it is not wanted."""
 
 
 @dataclass
@@ -258,9 +258,11 @@ class PipelineRunner:
         frame.needs_all_rows = self.needs_all_rows or not accepts_strips
         frame.sky_search = self.sky_search
 
-        thread = ThreadPoolExecutor(1, "checksum")
-        checksum = thread.submit(self.compute_checksum, raw)
-        thread.shutdown(wait=False)
+        checksum = None
+        if self.computes_checksums:
+            thread = ThreadPoolExecutor(1, "checksum")
+            checksum = thread.submit(self.compute_checksum, raw)
+            thread.shutdown(wait=False)
         return PreparedRun(raw, frame, info, pipeline, payloads, start, read_header_s, checksum)
 
     def describe(self, prepared: PreparedRun, payload_timings: Mapping[str, float], *, run_label: str) -> PipelineRun:
@@ -268,7 +270,7 @@ class PipelineRunner:
         frame, info, start = prepared.frame, prepared.info, prepared.start
 
         checksum_start_s = time.perf_counter()
-        checksum = prepared.checksum.result()
+        checksum = prepared.checksum.result() if prepared.checksum else ""
         end = ResourceUsage.now()
         timings = {
             "read_header_s": prepared.read_header_s,
