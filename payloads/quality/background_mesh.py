@@ -51,12 +51,15 @@ class BackgroundMesh(NamedTuple):
         The values of the map at a spacing of half a cell, without the light that `subtract_diffuse_light` adds to it.
     scatter
         The scatter of the blocks within a cell.
+    difference_noise
+        The noise of a block from its differences to nearby ones; 0 if it is not known.
     """
 
     level_map: NDArray[np.float32]
     stride: int
     cell_levels: NDArray[np.float32]
     scatter: float
+    difference_noise: float = 0.0
 
 
 def clipped_scatter(values: NDArray[np.float32]) -> float:
@@ -116,13 +119,13 @@ def subtract_background(
         mesh = _measure_mesh(blocks, status, cell=cell, stride=2 if cell >= MIN_SAMPLED_CELL_BLOCKS else 1)
     steps = np.concatenate([np.abs(np.diff(mesh.cell_levels, axis=axis)).ravel() for axis in (0, 1)])
     # The differences are all zero if the sky is clipped to a constant.
-    difference_noise = _measure_noise_from_differences(blocks, status) or math.inf
-    noise = min(mesh.scatter, MAX_SCATTER_TO_NOISE * difference_noise)
+    difference_noise = _measure_noise_from_differences(blocks, status)
+    noise = min(mesh.scatter, MAX_SCATTER_TO_NOISE * (difference_noise or math.inf))
     if steps.size and 2.0 * median(steps) > MAX_SLOPE_FRACTION * noise:
         # The sky is too steep for these cells: the steps of the map would be as large as the noise.
         mesh = _measure_mesh(blocks, status, cell=cell // 2, stride=2 if is_large else 1)
     subtract_level(blocks, status, mesh.level_map, mesh.stride, out)
-    return mesh
+    return mesh._replace(difference_noise=difference_noise)
 
 
 def subtract_diffuse_light(

@@ -36,6 +36,8 @@ FINE_BOX_DIVISORS = (2, 4, 4)
 
 The last pass is repeated, because the level of a cell is its average, and so misses a part of any curvature.
 """
+MAX_PLAIN_SKY_RATIO = 1.05
+"""Ratio of the scatter of blocks to their noise below which those passes are skipped. They change nothing below 1.14."""
 MIN_BOX_PX = BACKGROUND_BOX_PX // FINE_BOX_DIVISORS[-1]
 """Side of the smallest of these cells [full-resolution px]."""
 MIN_BLOCK_NOISE_RATIO = 0.8
@@ -193,7 +195,8 @@ def measure_sky(
     mesh = subtract_background(image if factor == 1 else binned, status, cell=box_px // factor, out=binned)
     level, (low, high) = median(mesh.cell_levels), percentiles(mesh.cell_levels, 5.0, 95.0)
     has_diffuse_light, scatter = False, measure_block_scatter(binned, status)
-    for fine_box_px in (box_px // divisor for divisor in FINE_BOX_DIVISORS if box_px // divisor >= min_box_px):
+    divisors = () if scatter < MAX_PLAIN_SKY_RATIO * mesh.difference_noise else FINE_BOX_DIVISORS
+    for fine_box_px in (box_px // divisor for divisor in divisors if box_px // divisor >= min_box_px):
         if not subtract_diffuse_light(
             binned, status, mesh, cell=fine_box_px // factor, block_px=factor, scatter=scatter
         ):
@@ -288,10 +291,9 @@ def sky_level_at(sky: SkyBackground, x_px: NDArray[np.float64], y_px: NDArray[np
         return np.full(len(x_px), np.nan)
     if sky.is_flattened:
         return np.full(len(x_px), sky.level)
-    height, width = sky.level_map.shape
-    column = np.clip(np.asarray(x_px).astype(np.int64) // sky.level_factor, 0, width - 1)
-    row = np.clip(np.asarray(y_px).astype(np.int64) // sky.level_factor, 0, height - 1)
-    return sky.level_map[row, column].astype(np.float64)
+    row_and_column = np.array((y_px, x_px)).astype(np.int64) // sky.level_factor
+    nearest = np.ravel_multi_index(row_and_column, sky.level_map.shape, mode="clip")
+    return sky.level_map.take(nearest).astype(np.float64)
 
 
 @dataclass(frozen=True)
