@@ -3,6 +3,7 @@
 NumPy's functions spend most of their time on checks, and processing one image needs dozens of calls.
 """
 
+import math
 from typing import Any
 
 import numpy as np
@@ -17,7 +18,11 @@ def median(values: NDArray[Any]) -> float:
     >>> median(np.array([4.0, 1.0, 2.0, 9.0]))
     3.0
     """
-    return float(medians(values.ravel())) if values.size else np.nan
+    ordered, n = values.flatten(), values.size
+    ordered.sort()
+    if not n or math.isnan(ordered[-1]):  # NaN is sorted last
+        return math.nan
+    return float(ordered[(n - 1) // 2] / 2 + ordered[n // 2] / 2)
 
 
 def medians(values: NDArray[Any]) -> NDArray[Any]:

@@ -1,6 +1,7 @@
 """Find the band and wavelength of a filter, and scale seeing to the zenith and 500 nm so that images can be compared."""
 
 import re
+from functools import lru_cache
 
 EFFECTIVE_WAVELENGTH_NM: dict[str, float] = {
     "u": 365.1,
@@ -60,6 +61,7 @@ def photometric_band(band: str | None, physical_filter: str | None) -> str:
     return find_band(band, physical_filter) or band or physical_filter or "white"
 
 
+@lru_cache
 def find_wavelength_nm(band: str | None, physical_filter: str | None) -> float | None:
     """Return the wavelength of a band, or else the one implied by a filter's name; None if unknown or ambiguous."""
     if band in EFFECTIVE_WAVELENGTH_NM:

@@ -3,6 +3,8 @@
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.quantiles import median
+
 N_PER_SIDE = 3
 SIDE_IN_FWHM = 4.0
 """Side of a cutout in units of the FWHM, so that donuts and trails fit."""
@@ -25,10 +27,10 @@ def cut_star(image: NDArray[np.float32], x: float, y: float, half_side_px: int) 
     top, left = round(y) - half_side_px, round(x) - half_side_px
     side = 2 * half_side_px + 1
     patch = np.array(image[top : top + side, left : left + side], dtype=float)
-    finite = patch[np.isfinite(patch)]
-    patch = np.nan_to_num(patch - (np.median(finite) if finite.size else 0.0), posinf=0.0, neginf=0.0)
+    is_finite = np.isfinite(patch)
+    patch = np.where(is_finite, patch - median(patch[is_finite]), 0.0)
     core = slice(side // 4, side - side // 4)  # find the peak here, so that a brighter star near the edge is ignored
-    levels = np.clip(patch / max(patch[core, core].max(initial=0.0), 1e-9), 0.0, 1.0)
+    levels = (patch / patch[core, core].max(initial=1e-9)).clip(0.0, 1.0)
     return np.asarray(np.rint(255 * levels), np.uint8)
 
 

@@ -264,4 +264,4 @@ def measure_quality(
 
 def robust_scatter(values: NDArray[np.float64]) -> float:
     """Return 1.4826 times the median absolute deviation."""
-    return float(MAD_TO_SIGMA * np.median(np.abs(values - np.median(values))))
+    return MAD_TO_SIGMA * median(np.abs(values - median(values)))

@@ -7,7 +7,7 @@ Where one image cannot decide, the sources are measured, and the verdict asks wh
 
 import math
 from collections.abc import Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import compress
 from typing import NamedTuple
@@ -109,6 +109,7 @@ class StarEvidence:
     sources: Sources
     gain: float
     scale_arcsec: float | None = None
+    _examined: dict[tuple[float, ...], _Light] = field(default_factory=dict, init=False, repr=False)
 
     def mark_stars(self, measured: Stars, is_candidate: NDArray[np.bool_]) -> NDArray[np.bool_]:
         """Return which candidates are stars: those of the most common shape, or else those that convince on their own."""
@@ -244,8 +245,10 @@ class StarEvidence:
     def _examine_typical(self, group: Stars) -> _Light:
         """Return the medians for the first few of some sources."""
         first = np.column_stack((group.x, group.y, group.sigma_px, group.background))[:N_EXAMINED]
-        examined = np.array([self._examine(*source) for source in first.tolist()])
-        return _Light(*medians(examined.T).tolist())
+        if (key := tuple(first.flat)) not in self._examined:  # Several tests ask about the same stars.
+            examined = np.array([self._examine(*source) for source in first.tolist()])
+            self._examined[key] = _Light(*medians(examined.T).tolist())
+        return self._examined[key]
 
     def _examine(self, x: float, y: float, sigma_px: float, level: float) -> _Light:
         radius = math.ceil(2.0 * sigma_px) + 1

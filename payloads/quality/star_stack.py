@@ -17,7 +17,7 @@ from payloads.mask import SAT, SUSPECT
 from payloads.quality.binning import average_blocks
 from payloads.quality.cores import replace_non_finite
 from payloads.quality.sky import SkyBackground, Sources, sky_level_at
-from payloads.quantiles import median, medians
+from payloads.quantiles import medians
 
 Cells = NDArray[np.float32]
 
@@ -65,11 +65,8 @@ def _measure_peaks(
                 cv2.blur(surroundings, (side, side)) if side > 1 else surroundings
             )
             peak = block_px * complex(x0 + column + 0.5, y0 + row + 0.5) - (0.5 + 0.5j)
-            yield (
-                peak,
-                height,
-                mask is not None and bool((mask[_around(peak, side * block_px)] & (SAT | SUSPECT)).any()),
-            )
+            core = _around(peak, side * block_px)
+            yield peak, height, mask is not None and bool(np.count_nonzero(mask[core] & (SAT | SUSPECT)))
 
 
 def _find_peaks(
@@ -84,9 +81,10 @@ def _find_peaks(
     heights: dict[complex, float] = {}
     saturated: list[complex] = []
     for peak, height, is_saturated in _measure_peaks(sky, sources, mask, fwhm_px=fwhm_px, side=side):
+        surroundings = plane[_around(peak / block_px, NEAR_FWHM * fwhm_px / block_px)]
         if is_saturated:
             saturated.append(peak)
-        elif median(plane[_around(peak / block_px, NEAR_FWHM * fwhm_px / block_px)]) < MAX_GLOW * height:
+        elif 2 * np.count_nonzero(surroundings < MAX_GLOW * height) > surroundings.size:  # quicker than the median
             heights[peak] = height
         if len(heights) >= CANDIDATES_PER_STAR * n_max:
             break
@@ -108,8 +106,9 @@ def _find_peaks(
 
 
 def _around(position: complex, radius: float) -> tuple[slice, slice]:
-    row, column = (slice(max(round(at - radius), 0), round(at + radius) + 1) for at in (position.imag, position.real))
-    return row, column
+    rows = slice(max(round(position.imag - radius), 0), round(position.imag + radius) + 1)
+    columns = slice(max(round(position.real - radius), 0), round(position.real + radius) + 1)
+    return rows, columns
 
 
 def _resample(plane: Cells, centre: complex, step: float, half_cells: int) -> Cells:

@@ -7,6 +7,7 @@ space of size and ellipticity.
 
 import math
 from dataclasses import dataclass, fields
+from functools import cached_property
 
 import numpy as np
 from numpy.typing import NDArray
@@ -89,12 +90,12 @@ class Stars:
         """Return the stars that a boolean array selects."""
         return Stars(*(getattr(self, column.name)[keep] for column in fields(self)))
 
-    @property
+    @cached_property
     def major_px(self) -> NDArray[np.float64]:
         """Standard deviation along the longer axis [px]."""
         return np.sqrt(0.5 * (self.ixx + self.iyy) + np.hypot(0.5 * (self.ixx - self.iyy), self.ixy))
 
-    @property
+    @cached_property
     def sigma_px(self) -> NDArray[np.float64]:
         """Size det(I)^(1/4) [px]: the width of a round Gaussian of the same area."""
         return np.maximum(self.ixx * self.iyy - self.ixy**2, 0.0) ** 0.25
