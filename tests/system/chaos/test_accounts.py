@@ -11,11 +11,13 @@ from astropy.io import fits
 from rapid.board.dispatch.board import JobQueue
 from rapid.board.dispatch.keys import prefix
 from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
+from rapid.board.dispatch.redo import redo
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import detector_key
 from rapid.stores.results.models import DetectorState, DetectorStatus
+from rapid.stores.results.raw_changes import REVISION_KEY
 from rapid.stores.results.store import open_results
 from replay.checking.invariants import RawStateChecker, find_pending_afterburners
 from replay.checking.products import PLOT_TIMEOUT_S, Interruption
@@ -178,6 +180,21 @@ def test_a_consistent_night_has_no_problems(night):
 def test_each_inconsistency_is_reported(night, corrupt, expected_problem):
     corrupt(night)
     assert any(expected_problem in problem for problem in night.problems()), night.problems()
+
+
+@pytest.mark.parametrize(
+    ("version", "revision", "is_excused"),
+    [
+        pytest.param(3, 1, True, id="its own raw was replaced"),
+        pytest.param(3, 0, False, id="only a result was replaced"),
+        pytest.param(4, 1, False, id="more versions are missing than raws were replaced"),
+    ],
+)
+def test_only_its_own_retake_lets_a_batch_skip_a_version(night, version, revision, is_excused):
+    night.board.execute(redo, BatchKey(exposure_id=EXPOSURE, pipeline="quicklook"), {0: "/raws/0.fits"})
+    night.results.put_summary(make_summary(1, version, control={REVISION_KEY: revision}))
+    problems = list(night.state_checker.find_summary_problems())
+    assert any("has summaries of versions" in problem for problem in problems) is not is_excused
 
 
 def test_only_a_failed_job_may_leave_a_product_without_a_result(night):
