@@ -28,6 +28,8 @@ class Stage(StrEnum):
     JOBS = "jobs"
     SUMMARIES = "summaries"
     SETTLING = "settling"
+    ALERTS = "alerts"
+    """The head evaluates the alert rules."""
     DELIVERY = "delivery"
     PLUGINS = "plugins"
     RECORDS = "records"

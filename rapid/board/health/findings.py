@@ -28,7 +28,7 @@ class FindingKind(StrEnum):
     STUCK_JOBS = "stuck_jobs"
     STUCK_NIGHTS = "stuck_nights"
     SERVICE = "service"
-    """A destination, a receiver or a plugin fails, or a stored row is damaged."""
+    """A destination, a receiver, a plugin or the evaluation of alerts fails, or a stored row is damaged."""
 
     @property
     def stops_verdicts(self) -> bool:
@@ -43,6 +43,7 @@ DEFAULT_LASTING_S = 45.0
 KINDS: dict[str, FindingKind] = {
     Stage.JOBS: FindingKind.STUCK_JOBS,
     Stage.SETTLING: FindingKind.STUCK_NIGHTS,
+    Stage.ALERTS: FindingKind.SERVICE,
     Stage.DELIVERY: FindingKind.SERVICE,
     Stage.PLUGINS: FindingKind.SERVICE,
     Stage.RECORDS: FindingKind.SERVICE,
@@ -54,6 +55,7 @@ EFFECTS: dict[str, str] = {
     Stage.JOBS: "Jobs cannot finish",
     Stage.SUMMARIES: "Summaries cannot be made",
     Stage.SETTLING: "Grades cannot be renewed",
+    Stage.ALERTS: "Alerts cannot be raised",
     Stage.DELIVERY: "Results do not reach {source}",
     Stage.PLUGINS: "The {source} does not work",
     Stage.RECORDS: "A stored result is damaged",

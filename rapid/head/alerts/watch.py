@@ -65,6 +65,9 @@ log = structlog.get_logger()
 RETRY_DELAY_S = 10.0
 """Delay before the alerting restarts after an unexpected error."""
 
+MAX_FAILURE_GAP_S = 30.0
+"""Time without another such error after which the alerting counts as working again."""
+
 N_MEASUREMENTS_PER_FORECAST = 120
 """Number of measurements of the system after which the stores are measured again, which is ten minutes by default."""
 
@@ -104,6 +107,7 @@ class AlertService(LeaderService):
         self._arrivals = ArrivalTracker()
         self._refused_raws = Progress(Stage.JOBS, silence_s=math.inf)
         """New raws that get no job, because their camera's definition no longer holds."""
+        self._failures = Progress(Stage.ALERTS, silence_s=MAX_FAILURE_GAP_S)
         self._n_unreadable = 0
         self._arrivals_known_s = 0.0
         self._worker_start_deadline_s = time.monotonic() + settings.worker_start_timeout_s
@@ -128,8 +132,9 @@ class AlertService(LeaderService):
                     )
             except (StoreError, RefusedError):
                 raise
-            except Exception:
+            except Exception as error:
                 log.exception("alerts failed")  # the head's other work must go on
+                self._failures.fail(error)
                 await asyncio.sleep(RETRY_DELAY_S)
             finally:
                 self._refused_raws.clear()

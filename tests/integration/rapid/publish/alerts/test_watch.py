@@ -1,13 +1,16 @@
 """The head raises and resolves alerts, with a real Redis, a real InfluxDB and librdkafka's own broker."""
 
 import asyncio
+import itertools
 import os
 import time
 from datetime import UTC, datetime, timedelta
+from weakref import WeakSet
 
 import pytest
 
 from payloads.trend.models import Alarm
+from rapid.base.runtime import progress
 from rapid.base.runtime.tasks import background_tasks
 from rapid.board.control.backup import ControlBackup
 from rapid.board.control.store import AsyncControlStore
@@ -16,6 +19,7 @@ from rapid.board.dispatch.data_loss import read_data_loss
 from rapid.board.dispatch.memory import read_memory
 from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.dispatch.redis_operation import Command
+from rapid.board.health import findings
 from rapid.board.next_visit.models import NextVisit
 from rapid.board.requests.reading import read_request
 from rapid.board.requests.store import AsyncRequestQueue
@@ -113,6 +117,24 @@ async def night(results, read, tmp_path):
         await board.load()
         yield AlertHarness(board, results, read)
         await board.close()
+
+
+async def test_a_lasting_failure_of_the_alerts_is_a_finding(night, monkeypatch):
+    has_failed_again, attempts = asyncio.Event(), itertools.count()
+
+    async def fail(_service) -> None:
+        if next(attempts):
+            has_failed_again.set()
+        raise KeyError("rule")
+
+    monkeypatch.setattr(AlertService, "_restore", fail)
+    monkeypatch.setattr(watch, "RETRY_DELAY_S", 0.01)
+    monkeypatch.setattr(progress, "_registry", WeakSet())  # Later tests must not see this failure.
+    monkeypatch.setattr(findings, "MIN_FAILING_S", 0.0)
+    async with night.head(), asyncio.timeout(TIMEOUT_S):
+        await has_failed_again.wait()
+        kinds = {finding.cause: finding.kind for finding in findings.list_findings(None, progress.list_reports())}
+    assert kinds["Alerts cannot be raised (KeyError: 'rule')."] is findings.FindingKind.SERVICE
 
 
 async def test_an_alert_outlives_its_head_and_notifies_again_when_it_gets_worse(night):
