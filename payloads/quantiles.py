@@ -9,6 +9,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.gaussian import MAD_TO_SIGMA
+
 
 def median(values: NDArray[Any]) -> float:
     """Return the median of all values; NaN if one of them is NaN, or without any.
@@ -23,6 +25,19 @@ def median(values: NDArray[Any]) -> float:
     if not n or math.isnan(ordered[-1]):  # NaN is sorted last
         return math.nan
     return float(ordered[(n - 1) // 2] / 2 + ordered[n // 2] / 2)
+
+
+def robust_scatter(values: NDArray[Any], centre: float | None = None) -> float:
+    """Return a standard deviation from the median absolute deviation about a centre, by default the median.
+
+    Examples
+    --------
+    >>> round(robust_scatter(np.array([1.0, 2.0, 90.0])), 2)
+    1.48
+    """
+    if centre is None:
+        centre = median(values)
+    return MAD_TO_SIGMA * median(np.abs(values - centre))
 
 
 def medians(values: NDArray[Any]) -> NDArray[Any]:

@@ -22,8 +22,8 @@ from payloads.difference.match import (
 )
 from payloads.difference.planes import FILL_RADIUS_PX, BinnedPlanes
 from payloads.gaussian import SIGMA_TO_FWHM
-from payloads.quality.measure import robust_scatter
 from payloads.quality.stars import measure_moments
+from payloads.quantiles import robust_scatter
 
 MAX_BAD_WEIGHT = 0.1
 """A smoothed pixel is not searched for sources if bad pixels have more than this fraction of its weight."""

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from payloads.gaussian import MAD_TO_SIGMA
 from payloads.measured import Metric, as_finite_float
+from payloads.quantiles import robust_scatter
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera
 
@@ -102,7 +102,7 @@ def _fit(
             return None
         solution = np.linalg.lstsq(scaled[keep], values[keep], rcond=None)[0]
         residual = values - scaled @ solution
-        sigma = MAD_TO_SIGMA * float(np.median(np.abs(residual[keep] - np.median(residual[keep]))))
+        sigma = robust_scatter(residual[keep])
         is_inlier = np.abs(residual) <= max(CLIP_SIGMA * sigma, 1e-9 * float(np.abs(values).max()))
         if (is_inlier == keep).all() or np.count_nonzero(is_inlier) < n_terms + MIN_DEGREES_OF_FREEDOM:
             break

@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.measured import Metric
+from payloads.quantiles import robust_scatter
 
 CLIP_SIGMA = 4.0
 N_ITERATIONS = 4
@@ -93,7 +94,7 @@ def fit_trend(time_s: NDArray[np.float64], values: NDArray[np.float64]) -> Trend
     t, v = time_s[good], values[good]
     if len(t) < MIN_POINTS or np.ptp(t) == 0:
         return None
-    std = MAD_TO_SIGMA * float(np.median(np.abs(v - np.median(v))))
+    std = robust_scatter(v)
     is_used = np.ones(len(t), dtype=bool)
     for _ in range(N_ITERATIONS):
         slope, start = np.polyfit(t[is_used], v[is_used], 1)

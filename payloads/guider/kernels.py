@@ -5,7 +5,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.gaussian import MAD_TO_SIGMA
+from payloads.quantiles import robust_scatter
 
 MAX_ITERATIONS = 60
 TOLERANCE_PX = 1e-4
@@ -43,7 +43,7 @@ class StarPosition:
 def measure_background(stamp: NDArray[np.float32]) -> tuple[float, float]:
     """Return the level and scatter of a stamp's background [ADU], as the median and the scaled MAD."""
     level = float(np.median(stamp))
-    return level, MAD_TO_SIGMA * float(np.median(np.abs(stamp - level)))
+    return level, robust_scatter(stamp, level)
 
 
 def subtract_column_bias(stamps: NDArray[np.float32]) -> NDArray[np.float32]:

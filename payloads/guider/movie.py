@@ -9,8 +9,8 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.gaussian import MAD_TO_SIGMA
 from payloads.movie import encode
+from payloads.quantiles import robust_scatter
 
 HEIGHT_PX = 400
 """Approximate height of a movie. Stamps are enlarged by an integer factor, so that all pixels have the same size."""
@@ -45,7 +45,7 @@ def stretch_stamps(stamps: NDArray[np.float32]) -> NDArray[np.uint8]:
     grey : ndarray of shape (n, ny, nx), uint8
     """
     low = float(np.median(stamps))
-    scatter = MAD_TO_SIGMA * float(np.median(np.abs(stamps - low)))
+    scatter = robust_scatter(stamps, low)
     low -= 2.0 * scatter
     high = max(float(stamps.max()), low + max(10.0 * scatter, 1.0))
     stretched = np.arcsinh(np.clip((stamps - low) / (high - low), 0.0, 1.0) * 20.0) / np.arcsinh(20.0)

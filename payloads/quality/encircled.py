@@ -13,11 +13,11 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field, model_validator
 
-from payloads.gaussian import MAD_TO_SIGMA
 from payloads.plugin import Frame, PayloadConfig
-from payloads.quality.measure import QualitySettings, measure_quality, robust_scatter
+from payloads.quality.measure import QualitySettings, measure_quality
 from payloads.quality.sky import SkyWorkspace
 from payloads.quality.stars import STAR_REJECT_PLANES
+from payloads.quantiles import robust_scatter
 
 ENCIRCLED_FRACTIONS = (0.5, 0.8, 0.95)
 """Fractions of the light whose radii are reported: core, shoulders, wings."""
@@ -85,7 +85,7 @@ def measure_growth(
         return None
     sky_pixels = stamp[is_good_sky].astype(np.float64)
     sky = float(np.median(sky_pixels))
-    noise = MAD_TO_SIGMA * float(np.median(np.abs(sky_pixels - sky)))
+    noise = robust_scatter(sky_pixels, sky)
     net_pixels = stamp[inside].astype(np.float64) - sky
     if sky_pixels.max() - sky > max(0.05 * float(net_pixels.max()), 8.0 * noise):
         return None

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field, replace
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.gaussian import MAD_TO_SIGMA, SIGMA_TO_FWHM
+from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.quality.fragments import merge_fragments
 from payloads.quality.morphology import Morphology
 from payloads.quality.photometry import Fluxes, measure_fluxes
@@ -260,8 +260,3 @@ def measure_quality(
         may_be_hits,
         n_stars,
     )
-
-
-def robust_scatter(values: NDArray[np.float64]) -> float:
-    """Return 1.4826 times the median absolute deviation."""
-    return MAD_TO_SIGMA * median(np.abs(values - median(values)))

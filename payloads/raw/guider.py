@@ -11,8 +11,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.gaussian import MAD_TO_SIGMA
 from payloads.plugin import Frame
+from payloads.quantiles import robust_scatter
 from payloads.raw.rice_hdu import padded_file_buffer
 from payloads.raw.segments import read_pixels
 from rapid.definitions.exposure.fits_header import FitsStructure
@@ -36,7 +36,7 @@ def measure_centroid(stamp: NDArray[np.float32], *, threshold_sigma: float = 5.0
         Origin at the centre of the first pixel. None without a pixel above the threshold.
     """
     background_adu = float(np.median(stamp))
-    scatter = MAD_TO_SIGMA * float(np.median(np.abs(stamp - background_adu)))
+    scatter = robust_scatter(stamp, background_adu)
     signal = np.where(stamp > background_adu + threshold_sigma * max(scatter, 1e-6), stamp - background_adu, 0.0)
     total = float(signal.sum())
     if total <= 0 or int((signal > 0).sum()) < 3:

@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
+from payloads.quantiles import robust_scatter
 from payloads.spectrum.trace import Trace
 
 
@@ -95,7 +96,7 @@ def find_zero_order(
 
     continuum = median_filter(signal, size=window, mode="nearest")
     excess = signal - continuum
-    scatter = MAD_TO_SIGMA * float(np.median(np.abs(excess - np.median(excess))))
+    scatter = robust_scatter(excess)
     is_candidate = (excess == maximum_filter(excess, size=window)) & np.logical_not(is_first_order)
     peak = int(np.argmax(np.where(is_candidate, excess, 0.0)))
     if excess[peak] <= max(threshold_sigma * scatter, float(continuum.max())):

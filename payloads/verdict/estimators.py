@@ -9,7 +9,7 @@ from itertools import pairwise
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.gaussian import MAD_TO_SIGMA
+from payloads import quantiles
 from payloads.verdict.features.models import StoredRecord
 
 Array = NDArray[np.float64]
@@ -49,15 +49,6 @@ def list_measured(values: Array) -> list[float]:
     return measured
 
 
-def _sort_for_median(values: Array) -> float:
-    """Sort one or more values in place, and return their median. A verdict needs a hundred, and `np.median` is slow."""
-    values.sort()
-    middle, is_odd = divmod(len(values), 2)
-    if is_odd:
-        return values.item(middle)
-    return (values.item(middle - 1) + values.item(middle)) / 2
-
-
 def find_quantile(values: Array, fraction: float) -> float:
     """Return the value that has a fraction of the values below it; NaN without any.
 
@@ -78,19 +69,16 @@ def find_median(values: Array, *, n_last: int = 0, default: float = math.nan) ->
     measured = select_measured(values)
     if not measured.size:
         return default
-    return _sort_for_median(measured[-n_last:])
+    return quantiles.median(measured[-n_last:])
 
 
 def measure_scatter(values: Array, centre: float | None = None) -> float:
     """Return a robust standard deviation about a centre, by default the median; 0 for fewer than three values."""
     if len(values) < MIN_BASELINE_EXPOSURES:
         return 0.0
-    if centre is None:
-        centre = find_median(values)
 
-    median_deviation = _sort_for_median(np.abs(values - centre))
-    median_step = _sort_for_median(np.abs(values[1:] - values[:-1]))
-    return MAD_TO_SIGMA * max(median_deviation, median_step)
+    steps = values[1:] - values[:-1]
+    return max(quantiles.robust_scatter(values, centre), quantiles.robust_scatter(steps, 0.0))
 
 
 def measure_jitter(values: Array) -> float:
@@ -99,9 +87,7 @@ def measure_jitter(values: Array) -> float:
     if len(steps) < MIN_BASELINE_EXPOSURES:
         return 0.0
 
-    trend = _sort_for_median(steps)
-    step_scatter = MAD_TO_SIGMA * _sort_for_median(np.abs(steps - trend))
-    return step_scatter / math.sqrt(2.0)
+    return quantiles.robust_scatter(steps) / math.sqrt(2.0)
 
 
 @lru_cache
