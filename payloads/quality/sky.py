@@ -293,7 +293,7 @@ def sky_level_at(sky: SkyBackground, x_px: NDArray[np.float64], y_px: NDArray[np
         return np.full(len(x_px), sky.level)
     row_and_column = np.array((y_px, x_px)).astype(np.int64) // sky.level_factor
     nearest = np.ravel_multi_index(row_and_column, sky.level_map.shape, mode="clip")
-    return sky.level_map.take(nearest).astype(np.float64)
+    return np.asarray(sky.level_map.take(nearest), dtype=np.float64)
 
 
 @dataclass(frozen=True)
