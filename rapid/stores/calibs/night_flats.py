@@ -3,6 +3,7 @@
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
+from payloads.verdict.judge import is_judged_by_features
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
@@ -15,7 +16,9 @@ from rapid.stores.results.store import ResultsStore
 def describe_night_flats(results: ResultsStore, camera: Camera, summaries: Iterable[ExposureSummary]) -> list[str]:
     """Return a sentence for each filter of a night that has a flat. A mosaic is represented by one of its CCDs."""
     graded = {
-        (summary.exposure, summary.pipeline): summary for summary in summaries if summary.is_sky and summary.verdict
+        (summary.exposure, summary.pipeline): summary
+        for summary in summaries
+        if summary.is_sky and (summary.verdict or is_judged_by_features(summary, camera))  # `rapid judge` grades later.
     }
     n_results = Counter(detector for summary in graded.values() for detector in summary.finished)
     if not n_results:
