@@ -3,10 +3,13 @@
 NumPy's functions spend most of their time on checks, and processing one image needs dozens of calls.
 """
 
+import math
 from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
+
+from payloads.gaussian import MAD_TO_SIGMA
 
 
 def median(values: NDArray[Any]) -> float:
@@ -17,7 +20,24 @@ def median(values: NDArray[Any]) -> float:
     >>> median(np.array([4.0, 1.0, 2.0, 9.0]))
     3.0
     """
-    return float(medians(values.ravel())) if values.size else np.nan
+    ordered, n = values.flatten(), values.size
+    ordered.sort()
+    if not n or math.isnan(ordered[-1]):  # NaN is sorted last
+        return math.nan
+    return float(ordered[(n - 1) // 2] / 2 + ordered[n // 2] / 2)
+
+
+def robust_scatter(values: NDArray[Any], centre: float | None = None) -> float:
+    """Return a standard deviation from the median absolute deviation about a centre, by default the median.
+
+    Examples
+    --------
+    >>> round(robust_scatter(np.array([1.0, 2.0, 90.0])), 2)
+    1.48
+    """
+    if centre is None:
+        centre = median(values)
+    return MAD_TO_SIGMA * median(np.abs(values - centre))
 
 
 def medians(values: NDArray[Any]) -> NDArray[Any]:
