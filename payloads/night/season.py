@@ -1,7 +1,7 @@
 """Add up and compare the exposures of a target over several nights."""
 
 import math
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from pydantic import Field
 
@@ -13,7 +13,6 @@ from payloads.night.targets import CountedExposure, TargetTime, add_up_targets, 
 from payloads.night.totals import Night
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import SAME_FIELD_FRACTION
-from payloads.verdict.requirements import OBSERVERS_REASON
 from payloads.verdict.verdict import Judgement, LimitedQuantity
 from rapid.definitions.camera.geometry import extent_mm
 from rapid.definitions.camera.models import Camera
@@ -92,9 +91,20 @@ def may_be_calibration(exposure: NightExposure) -> bool:
 
 
 def grade_exposures(
-    night: Night[NightExposure], camera: Camera, stored: Iterable[NightExposure] = ()
+    night: Night[NightExposure],
+    camera: Camera,
+    stored: Iterable[NightExposure] = (),
+    observer_limits: Collection[tuple[str, float]] = (),
 ) -> list[GradedExposure]:
-    """Return the exposures of a night in the order of their start. ``stored`` have the verdicts that observers saw."""
+    """Return the exposures of a night in the order of their start.
+
+    Parameters
+    ----------
+    stored
+        The exposures with the verdicts that observers saw.
+    observer_limits
+        The quantity and the value of each limit that an observer has set for the night.
+    """
     at_the_time = {exposure.exposure: exposure for exposure in stored}
     modes = {exposure.metadata.readout_mode for exposure in night.exposures}
     tolerances_deg = {mode: _find_pointing_tolerance_deg(camera_in_mode(camera, mode)) for mode in modes}
@@ -118,7 +128,7 @@ def grade_exposures(
                 usual_fwhm=fwhm and fwhm * usual_ratio,
                 sky_variance=_read_sky_variance(exposure, reported),
                 is_only_fainter=exposure.exposure not in night.observer_overrides
-                and _is_only_fainter(exposure, reported),
+                and _is_only_fainter(exposure, reported, observer_limits),
                 ra_deg=header.ra_deg if has_coordinates else None,
                 dec_deg=header.dec_deg if has_coordinates else None,
                 pointing_tolerance_deg=tolerances_deg[header.readout_mode],
@@ -134,13 +144,15 @@ def _find_pointing_tolerance_deg(camera: Camera) -> float:
     return max(SAME_FIELD_FRACTION * side_arcsec, MIN_POINTING_TOLERANCE_ARCSEC) / 3600.0
 
 
-def _is_only_fainter(exposure: NightExposure, reported: ReportedExposure) -> bool:
+def _is_only_fainter(
+    exposure: NightExposure, reported: ReportedExposure, observer_limits: Collection[tuple[str, float]]
+) -> bool:
     verdict = exposure.verdict
     if verdict is None or reported.grade is not Judgement.BAD or reported.fwhm is None or reported.is_for_focus:
         return False
 
     failed = [check for check in verdict.checks if check.judgement is Judgement.BAD]
-    is_rejected_by_observer = any(check.source.startswith(OBSERVERS_REASON) for check in failed)
+    is_rejected_by_observer = any((check.requirement, check.limit) in observer_limits for check in failed)
     if is_rejected_by_observer or any(check.requirement not in DEPTH_QUANTITIES for check in failed):
         return False
 

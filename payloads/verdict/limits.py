@@ -19,6 +19,8 @@ from rapid.base.text.known_names import find_closest
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.metrics import describe
 
+CHECK_DECIMALS = 4
+"""Number of decimals with which a check stores its numbers."""
 MAX_USABLE_MISS_FACTOR = 1.1
 """Maximum factor by which a usable exposure may miss a configured limit."""
 GOOD_ELLIPTICITY, BAD_ELLIPTICITY = (0.3, 0.35), 0.5
@@ -71,13 +73,13 @@ def make_check(
     return Check(
         requirement=name.value,
         title=name.label,
-        value=None if value is None else round(value, 4),
-        limit=round(limit, 4),
+        value=None if value is None else round(value, CHECK_DECIMALS),
+        limit=round(limit, CHECK_DECIMALS),
         is_upper=name.is_upper,
         unit=name.unit,
         judgement=_grade(value, limit, bad_limit, is_upper=name.is_upper),
         source=source,
-        baseline=None if baseline is None else round(baseline, 4),
+        baseline=None if baseline is None else round(baseline, CHECK_DECIMALS),
         is_learned=is_learned,
     )
 

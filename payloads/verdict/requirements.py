@@ -30,8 +30,6 @@ __all__ = ["LimitedQuantity", "Requirement", "RequirementContext", "Requirements
 PACKAGED_FILE = Path(__file__).parent / "data" / "requirements.yaml"
 MAX_FILE_BYTES = 1024 * 1024
 DEFAULT_REASON = "The site has set this limit."
-OBSERVERS_REASON = "An observer has set this limit on the Night page."
-"""The reason for a limit by which an observer rejects exposures. The sources of stored checks begin with it."""
 FILE_CONTEXT = "file"
 """The pydantic validation context that marks input from a file."""
 QUANTITY_NAMES = ("fwhm", *LimitedQuantity)

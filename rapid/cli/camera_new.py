@@ -16,7 +16,7 @@ from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header
 from payloads.raw.known_instruments import find_instrument
 from payloads.raw.segments import image_shape
 from rapid.base.text.plurals import pluralize
-from rapid.definitions.camera.guesses import find_guesses
+from rapid.definitions.camera.guesses import WRITTEN_MARKER, find_guesses
 from rapid.definitions.camera.models import CAMERA_NAME, Camera
 from rapid.definitions.camera.rig import Rig
 from rapid.definitions.camera.store import extend_definition, list_cameras, load_camera, load_guesses
@@ -202,7 +202,7 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "", has_rig
 def add_missing_rig(definition: Path, samples: Sequence[Path]) -> str | None:
     """Name the rig in a definition that an earlier version wrote, or whose first raws did not name it; return the line."""
     text = definition.read_text(encoding="utf-8")
-    if not text.startswith("# Written from the header") or re.search(r"^\W*rig\b", text, re.MULTILINE):
+    if not text.startswith(WRITTEN_MARKER) or re.search(r"^\W*rig\b", text, re.MULTILINE):
         return None
     lines = (line for raw in samples for line in format_rig_lines(HeaderValues(merged_header(scan_headers(raw)))))
     if line := next(lines, None):

@@ -13,6 +13,7 @@ from typing import Any
 from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.dispatch.models import BatchKey, BatchSpec, Event, EventKind, PostReceipt, Priority
 from rapid.board.dispatch.redo import RedoSkipped, redo
+from rapid.board.dispatch.replies import EXPIRED_CODE
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
 from rapid.stores.exclusions.decide import ExcludedComponents, merge_config
@@ -23,9 +24,6 @@ from rapid.stores.results.store import ResultsStore
 
 REQUEUED_GATHER_TIMEOUT_MS = 60_000
 """Time from the first result of a requeued batch until a summary is made even if detectors are missing [ms]."""
-
-EXPIRED_REASON = "left the backlog unprocessed: too old"
-"""The reason by which the job queue knows that a deferred detector has no job."""
 
 
 @dataclass(frozen=True)
@@ -168,7 +166,7 @@ class BatchTracker:
             if detector not in stored_batch.results.keys() | raws.keys() and status.state not in UNSETTLED:
                 reasons_by_state.setdefault(status.state, {})[detector] = status.reason or ""
         if deferred := reasons_by_state.get(DetectorState.SUPERSEDED):  # Their jobs are gone with the batch.
-            reasons_by_state[DetectorState.SUPERSEDED] = dict.fromkeys(deferred, EXPIRED_REASON)
+            reasons_by_state[DetectorState.SUPERSEDED] = dict.fromkeys(deferred, EXPIRED_CODE)
         exclusions = await self.excluded_at(stored_batch.begin)
         repeated = (result for detector, result in stored_batch.results.items() if detector in raws)
         inputs = {exposure_id for result in repeated for exposure_id in result.provenance.inputs}

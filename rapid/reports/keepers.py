@@ -10,6 +10,7 @@ from pydantic import TypeAdapter
 
 from payloads.night.season import GradedExposure, grade_exposures
 from payloads.night.targets import CountedExposure
+from payloads.verdict.limits import CHECK_DECIMALS
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
@@ -18,6 +19,7 @@ from rapid.judging.hindsight import Hindsight, judge_whole_night, read_stored_hi
 from rapid.stores.nightlog.night import grade_night, load_compact_exposure_summaries, select_main_pipeline_summaries
 from rapid.stores.results.due import DueStore, NightKey
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import ResultsStore
 
 _EXPOSURES, _COUNTED = TypeAdapter(list[GradedExposure]), TypeAdapter(list[CountedExposure])
@@ -66,7 +68,10 @@ def apply_grades(
 ) -> list[GradedExposure]:
     """Return the exposures of a night with their hindsight and the observers' grades."""
     stored = select_main_pipeline_summaries(summaries)
-    return grade_exposures(grade_night(results, camera.name, day_obs, hindsight.revise(stored)), camera, stored)
+    night = grade_night(results, camera.name, day_obs, hindsight.revise(stored))
+    limits = ObserverLimitStore(results.engine).list_in_force(camera.name, day_obs)
+    checked_limits = {(limit.requirement, round(limit.value, CHECK_DECIMALS)) for limit in limits}
+    return grade_exposures(night, camera, stored, checked_limits)
 
 
 class SettledNights:

@@ -169,6 +169,6 @@ class LimitTrials:
             select_main_pipeline_summaries(summaries), self._results, requirements=self._requirements, trial=trial
         ):
             for check in verdict.checks:
-                if check.value is not None and check.source.endswith(f"({TRIAL_SOURCE})"):
+                if check.value is not None and (check.requirement, check.limit) in GENEROUS_LIMITS.items():
                     checks[LimitedQuantity(check.requirement)][summary.exposure] = check
         return checks

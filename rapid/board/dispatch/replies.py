@@ -92,6 +92,9 @@ _RUNNING = DetectorStatus(state=DetectorState.RUNNING)
 _WAITING = DetectorStatus(state=DetectorState.WAITING, reason="its raw has not arrived")
 QUEUED_REASON = "waits for a worker"
 _QUEUED = DetectorStatus(state=DetectorState.QUEUED, reason=QUEUED_REASON)
+EXPIRED_CODE = "expired"
+"""What Redis has in place of the reason of a superseded detector whose job has left the backlog."""
+_REASONS_BY_CODE = {"": None, EXPIRED_CODE: "left the backlog unprocessed: too old"}
 
 
 def _decode_statuses(
@@ -115,7 +118,7 @@ def _decode_statuses(
             status = _RUNNING
         elif detector in reasons:
             state, _, reason = reasons[detector]
-            status = DetectorStatus(state=DetectorState(state), reason=reason or None)
+            status = DetectorStatus(state=DetectorState(state), reason=_REASONS_BY_CODE.get(reason, reason))
         elif detector in waiting:
             status = _WAITING
         else:

@@ -9,19 +9,15 @@ from typing import Any
 import sqlalchemy as sa
 from pydantic import Field
 
-from payloads.verdict.requirements import (
-    OBSERVERS_REASON,
-    LimitedQuantity,
-    Requirement,
-    Requirements,
-    load_requirements,
-)
+from payloads.verdict.requirements import LimitedQuantity, Requirement, Requirements, load_requirements
 from rapid.documents import FrozenModel
 from rapid.stores.exclusions.bad_exposures import SoftDeleteStore
 from rapid.stores.exclusions.models import EndedAlreadyError
 from rapid.stores.results.due_schema import mark_nights_from
 from rapid.stores.results.schema import observer_limit
 from rapid.stores.results.sql import row_to_fields
+
+OBSERVERS_REASON = "An observer has set this limit on the Night page."
 
 _COLUMNS = observer_limit.c
 

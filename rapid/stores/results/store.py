@@ -25,7 +25,7 @@ from rapid.stores.results.due import DueStore
 from rapid.stores.results.due_schema import DueWork, mark_summary
 from rapid.stores.results.engine import open_engine
 from rapid.stores.results.failures import FailureStore
-from rapid.stores.results.models import IMPORTED_PIPELINE, NOT_REDONE, ExposureSummary, Scalar
+from rapid.stores.results.models import IMPORTED_PIPELINE, ExposureSummary, Scalar
 from rapid.stores.results.nights import NightCounts, exposures_of_night, night_stamp, without_index
 from rapid.stores.results.raw_changes import lock_changes
 from rapid.stores.results.registry import CalibRegistry
@@ -33,6 +33,9 @@ from rapid.stores.results.schema import BATCH_COLUMNS
 from rapid.stores.results.sql import cast_to_text, match_record, match_values, record_to_document, record_to_row, upsert
 
 __all__ = ["ResultsStore", "open_results"]
+
+_FINISHED_WITH_REASON = '"state": "finished", "reason": "'
+"""How a stored summary spells the status of a detector that keeps an earlier result. No other finished one has a reason."""
 
 # These statements are built once, because building takes longer than executing them.
 _SUPERSEDE_IMPORT = (
@@ -247,7 +250,7 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
 
     def summaries_not_redone(self, camera: str, *, day_obs: int, **columns: int | str) -> list[ExposureSummary]:
         """Return a night's newest summaries in which a detector keeps an earlier result. The others are not decoded."""
-        may_have_one = (_SUMMARY.version > 1) & sa.cast(_SUMMARY.document, sa.Text).contains(NOT_REDONE)
+        may_have_one = (_SUMMARY.version > 1) & sa.cast(_SUMMARY.document, sa.Text).contains(_FINISHED_WITH_REASON)
         statement = _NEWEST_OF_RUN.filter_by(day_obs=day_obs, **columns).where(may_have_one)
         summaries = map(read_summary, self._fetch(statement, {"camera": camera, "run": "prompt"}))
         return [summary for summary in summaries if summary.not_redone]

@@ -38,7 +38,7 @@ local INITIAL_BACKOFF_MS = 1000 -- initial backoff while a raw or a store is una
 local MAX_BACKOFF_MS = 30000
 local FROZEN_POLL_MS = 1000 -- polling interval while the clock is stopped
 local MIN_LEASE_MS = 1500 -- minimum lease in real time on a fast clock, because a process may have to wait for a CPU
-local EXPIRED_REASON = 'left the backlog unprocessed: too old'
+local EXPIRED_CODE = 'expired' -- in place of the reason of a superseded detector whose job has left the backlog
 local BUILD_POOL = 'build' -- the pool of jobs that combine exposures into calibs
 local SCORES_PER_NIGHT = 200000 -- two scores for each of a night's 100,000 exposure numbers
 local MAX_MISSED_LEASES = 3 -- a worker without a heartbeat for this many lease periods is removed
@@ -234,9 +234,14 @@ local function is_complete(c, batch, final)
   return final == '1' and redis.call('SCARD', c.P .. 'unsettled:' .. batch) == 0
 end
 
+-- Whether a detector's entry among the reasons says that its job has expired. Version 0.7.0 stores a sentence for the code.
+local function has_expired(reason)
+  return reason == 'superseded|' .. EXPIRED_CODE or reason == 'superseded|left the backlog unprocessed: too old'
+end
+
 -- Whether a detector's entry among the reasons says that its job is left for the backlog, and has not expired there.
 local function is_deferred(reason)
-  return reason and string.sub(reason, 1, 10) == 'superseded' and reason ~= 'superseded|' .. EXPIRED_REASON
+  return reason and string.sub(reason, 1, 10) == 'superseded' and not has_expired(reason)
 end
 
 -- Whether detectors that were deferred to the backlog may still give results, each of which would trigger a new summary.

@@ -31,7 +31,7 @@ local function list_ended_detectors(c, batch)
   local reasons = redis.call('HGETALL', c.P .. 'reasons:' .. batch)
   for i = 1, #reasons, 2 do
     local detector, reason = reasons[i], reasons[i + 1]
-    if reason == 'superseded|' .. EXPIRED_REASON then
+    if has_expired(reason) then
       ended[#ended + 1] = detector
     elseif not string.find(reason, '^excluded') then
       is_open = true

@@ -286,7 +286,7 @@ local function expire_job(c, batch, detector)
     local failure = {code = 'unavailable', message = 'its raw or a store was unavailable until the job expired'}
     requeue_or_fail(c, batch, detector, 'last', cjson.encode(failure))
   else
-    settle(c, batch, detector, 'superseded', EXPIRED_REASON)
+    settle(c, batch, detector, 'superseded', EXPIRED_CODE)
   end
 end
 

@@ -61,7 +61,7 @@ redis.register_function('rapid_v1_redo', function(keys, args)
     local reason = redis.call('HGET', P .. 'reasons:' .. batch, detector)
     -- Ended without a result and in no queue: failed, cancelled by its requester, or too old for the backlog.
     local has_failed = reason and (string.sub(reason, 1, 6) == 'failed' or string.sub(reason, 1, 8) == 'excluded'
-      or reason == 'superseded|' .. EXPIRED_REASON)
+      or has_expired(reason))
     if has_failed or redis.call('SISMEMBER', P .. 'finished:' .. batch, detector) == 1 then
       reset_detector(c, batch, detector, uri)
       detectors[#detectors + 1] = detector

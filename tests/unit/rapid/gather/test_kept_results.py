@@ -109,6 +109,13 @@ def test_a_kept_result_has_a_note(exposure):
     assert exposure.first.kept_note == ""
 
 
+def test_the_store_finds_a_kept_result_whatever_its_note_says(exposure, monkeypatch):
+    monkeypatch.setattr("rapid.gather.kept_results.NOT_REDONE", "has not been repeated")
+    second = exposure.maker.make_summary(exposure.make_job(2, DetectorState.FAILED))
+    (found,) = exposure.results.summaries_not_redone(second.camera, day_obs=second.day_obs)
+    assert found.not_redone == {94: "has not been repeated: why"}
+
+
 def test_a_result_stays_marked_in_a_restored_batch_until_it_is_replaced(exposure):
     exposure.maker.make_summary(exposure.make_job(2, DetectorState.FAILED))
     exposure.store(93, 120.0, bias="new")

@@ -45,7 +45,8 @@ def test_only_a_reject_that_is_merely_fainter_adds_depth(data):
     assert [row["adds_depth"] for row in rejects] == [True, False, False, False]
 
 
-def test_what_an_observers_limit_rejects_adds_no_depth(data, tmp_path):
+def test_what_an_observers_limit_rejects_adds_no_depth(data, tmp_path, monkeypatch):
+    monkeypatch.setattr("rapid.stores.results.observer_limits.OBSERVERS_REASON", "Any wording will do.")
     shutil.copytree(data, tmp_path, dirs_exist_ok=True)
     with contextlib.closing(open_results(str(tmp_path / "results.sqlite"))) as results:
         limits = ObserverLimitStore(results.engine)

@@ -282,6 +282,14 @@ def test_a_job_too_old_leaves_the_backlog_as_superseded(make_board: Callable[...
     assert board.status().counters["expired"] == 1
 
 
+@pytest.mark.parametrize("stored", ["expired", "left the backlog unprocessed: too old"], ids=["code", "of 0.7.0"])
+def test_an_expired_job_is_known_by_its_code(board: JobQueue, stored: str) -> None:
+    board.post(make_spec(1, [0, 1], arrived=[0]))
+    board.settle(make_key(1), DetectorState.SUPERSEDED, {1: stored})
+    assert board.state(make_key(1)).detectors[1].reason == "left the backlog unprocessed: too old"
+    assert not board.settle(make_key(1), DetectorState.QUARANTINED, {1: "only a deferred job can still fail"})
+
+
 def test_gathers_are_taken_newest_first(board: JobQueue) -> None:
     for seq_num in (2, 3, 1):
         board.post(make_spec(seq_num, [0]))
