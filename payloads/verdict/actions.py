@@ -64,6 +64,7 @@ class Advice(StrEnum):
     CHECK_ROTATOR_AND_FOCUS = "Check the rotator and the focus."
     CHECK_TEMPERATURE = "Check the sensor temperature, and look for stripes in the image."
     CHECK_TRACKING_AND_FOCUS = "Check tracking and focus."
+    CHECK_USUAL_WIDTH = "Check whether this is usual for the telescope; if not, run a focus sweep."
     FIND_CLOUD_OR_FROST = "Look for cloud, then for frost on the window."
     FIND_FROST = "Look for frost on the camera window."
     FIND_JUMP = "Find out why the telescope jumps."
@@ -71,9 +72,6 @@ class Advice(StrEnum):
     INSPECT_WINDOW = "Have the window and the filter inspected."
     REPORT_AMPLIFIERS = "Continue, and report {names:names} to camera support."
     SHORTEN_EXPOSURES = "Continue with shorter exposures or redder filters."
-
-    # Only the observer can tell whether this condition is met.
-    IF_UNUSUAL = "If this is not usual for the telescope, run a focus sweep."
 
     # The next exposures tell whether these are met.
     IF_CAMERA_FAILS = "Repeat the exposure. If it fails again, have the camera checked."

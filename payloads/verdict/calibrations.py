@@ -4,9 +4,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from payloads.measured import as_finite_float
+from payloads.verdict.actions import Advice
 from payloads.verdict.header_claims import judge_experiment
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Judgement, NotMeasured, Verdict
+from payloads.verification.explanations import blames_electronics
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.purposes import Purpose
 
@@ -16,7 +18,7 @@ AMPS_PER_TOLERATED_WARNING = 200
 """A large camera always has a few unsteady amplifiers, so one warning in this many is a note on a Good exposure."""
 GRADE_BY_OUTCOME = {"pass": Judgement.GOOD, "warn": Judgement.USABLE, "fail": Judgement.BAD}
 ACTION_BY_VARIANT = {
-    "failed": "Repeat the exposure. If it fails again, inspect these amplifiers.",
+    "electronics": Advice.IF_CAMERA_FAILS.value,
     "unlit": "Check the lamp, the shutter and the covers, then repeat the exposure.",
     "saturated": "Repeat the flat with a shorter exposure time.",
     "warning": "",
@@ -51,8 +53,8 @@ def judge_verification(
         return Verdict(judgement=Judgement.USABLE, reason=change, advice=advice, causes=(cause,))
     if judgement is Judgement.GOOD:
         return Verdict(judgement=judgement)
-    # Summaries of earlier releases have neither of these.
-    finding, action = (str(metrics.get(name) or "") for name in ("verify_finding", "verify_action"))
+    # Summaries of earlier releases have none of these.
+    finding, action, test = (str(metrics.get(f"verify_{name}") or "") for name in ("finding", "action", "cause"))
     if purpose.is_experiment:
         return judge_experiment(f"a {purpose.value.replace('_', ' ')}", finding)
     if judgement is Judgement.CANNOT_TELL:
@@ -61,7 +63,10 @@ def judge_verification(
         return Verdict(judgement=judgement, reason=reason, not_measured=(not_measured,))
     failures, warnings = (str(metrics.get(name) or "") for name in ("verify_failures", "verify_warnings"))
     n_failed, n_amps = metrics.get("verify_n_failed_amps") or 0, metrics.get("verify_n_amps") or 0
-    variant = "failed" if judgement is Judgement.BAD else "warning"
+    variant = "warning"
+    if judgement is Judgement.BAD:
+        is_electronic = blames_electronics(test, image_type) if test else not action
+        variant = "electronics" if is_electronic else "failed"
     text = finding or (
         f"{n_failed} of {pluralize(n_amps, 'amplifier')} failed verification"
         if n_failed
@@ -79,7 +84,7 @@ def judge_verification(
         "Tests with warnings, and their number": warnings,
     }
     evidence = tuple(Evidence(what=what, value=value) for what, value in details.items() if value)
-    advice = action if action and variant == "failed" else ACTION_BY_VARIANT[variant]
+    advice = ACTION_BY_VARIANT.get(variant, action)
     cause = Cause(kind=CauseKind.CALIBRATION, variant=variant, text=text, advice=advice, evidence=evidence)
     has_few_warnings = 0 < (metrics.get("verify_n_warnings") or 0) * AMPS_PER_TOLERATED_WARNING <= n_amps
     if judgement is Judgement.USABLE and has_few_warnings:

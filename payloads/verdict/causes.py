@@ -5,6 +5,7 @@ reports need no change.
 
 An action must be safe if a tired observer follows it literally and the diagnosis is wrong. No action opens or switches
 on anything. One that leaves the decision to the next exposures needs a row in `payloads.verdict.actions.DECISIONS`.
+Only those begin with "If". A condition that only the observer can see is worded as a check to make.
 """
 
 from dataclasses import dataclass, field
@@ -146,12 +147,12 @@ class CauseKind(StrEnum):
     OVEREXPOSED = "overexposed", CauseSpec(
         "Overexposed", "Far more light reaches the camera than it can record.",
         {"field": Message("Overexposed: {fraction:percent} of the pixels are saturated",
-                          "If this is a flat, shorten it. Otherwise keep the shutter closed until you have found the "
-                          "source of the light.", BAD),
+                          "Keep the shutter closed until you have found the source of the light. For a flat, shorten the "
+                          "exposure instead.", BAD),
          "spectrum": Message("Saturated spectrum: {fraction:percent} of the first order is lost",
                              "Repeat it with half the exposure time, or less.", BAD),
          "region": Message("Saturated region: {lost:percent} of the field is saturated{place}",
-                           "If the target is not this bright, look for a light in the dome.")},
+                           "Check whether the target is this bright; if not, look for a light in the dome.")},
         explains=(USABLE, TIME), is_actionable=True, group=BACKGROUND, role=Role.NO_IMAGE)
     READ_OUT_FAILED = "read_out_failed", CauseSpec(
         "Readout failure", "The raws have no signal, only a part of it, or the pixels of an earlier exposure.",
@@ -163,7 +164,7 @@ class CauseKind(StrEnum):
     LOOKS_LIKE_FLAT = "looks_like_flat", CauseSpec(
         "Probably a flat", "The image is bright and has no stars, but its header says that it is a science exposure.",
         {"flat": Message("This looks like a flat: it is evenly lit to {level:,.0f} e⁻ and has no stars",
-                         "If it is one, correct the image type in the header.", Judgement.CANNOT_TELL)},
+                         "Check whether it is one; if so, correct the image type in the header.", Judgement.CANNOT_TELL)},
         is_always_reported=True, role=Role.NO_IMAGE)
     COVER_CLOSED = "cover_closed", CauseSpec(
         "No light from the sky", "Neither stars nor sky background reach the camera.",
@@ -192,7 +193,7 @@ class CauseKind(StrEnum):
     ACTIVE_OPTICS = "active_optics", CauseSpec(
         "No active optics", "The loop of the active optics is open, so nothing corrects the focus and the mirrors.",
         {"open": Message("Taken without active optics: the loop is open, and the optics blur the stars",
-                         "If that is not intended, find out why the loop is open."),
+                         "Check whether that is intended; if not, find out why the loop is open."),
          "error": Message("Taken without active optics: the loop has failed, and the optics blur the stars",
                           "Find out why the loop of the active optics has failed.")},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH, role=Role.SUBSYSTEM)
@@ -229,6 +230,8 @@ class CauseKind(StrEnum):
                          "Take a short exposure. If its stars are round, check guiding and wind; if not, run a focus sweep."),
          "constant": Message("Elongated stars: axis ratio {ratio:.2f} at any exposure time, from focus, optics or vibration",
                              "Run a focus sweep. If the stars stay elongated, check the collimation and the wind."),
+         "in_focus": Message("Elongated stars: axis ratio {ratio:.2f} at any exposure time and at best focus, from optics or vibration",
+                             "Check the collimation and the wind."),
          "unconfirmed": Message("Elongated source: axis ratio {ratio:.2f}. With so few sources, it may be a galaxy or a cosmic "
                                 "ray rather than a trailed star")},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=MOVEMENT)
@@ -250,7 +253,7 @@ class CauseKind(StrEnum):
                              Advice.SET_FOCUSER),
          "flatter": Message("Probably defocus: stars are {growth:percent} wider and have flatter profiles than usual", Advice.SWEEP_FOCUS),
          "flat": Message("Probably defocus: stars have flat tops and a FWHM of {fwhm:size}",
-                         Advice.IF_UNUSUAL, Judgement.USABLE),
+                         Advice.CHECK_USUAL_WIDTH, Judgement.USABLE),
          "slight": Message("Defocus or vibration: stars have flatter profiles than usual", Advice.IF_WIDE)},
         explains=(FWHM, ELLIPTICITY, TIME), is_actionable=True, group=WIDTH)
     DELIBERATE_DEFOCUS = "deliberate_defocus", CauseSpec(
@@ -258,7 +261,7 @@ class CauseKind(StrEnum):
         "says that it is intended.",
         {"steady": Message("Deliberate defocus: stars are {diameter:size} across"),
          "sweep": Message("Focus sweep at {current}: {result}", explains=(TIME,), role=Role.SWEEP),
-         "sweep_open": Message("Focus sweep at {current}: {result}", "If the sweep has ended, extend it to {side} positions.",
+         "sweep_open": Message("Focus sweep at {current}: {result}", "Before you end the sweep, extend it to {side} positions.",
                                explains=(TIME,), role=Role.SWEEP),
          "sweep_short": Message("Focus sweep at {current}: {result}", "Extend the sweep to {side} positions.",
                                 explains=(TIME,), role=Role.SWEEP),
@@ -286,7 +289,7 @@ class CauseKind(StrEnum):
          "limit": Message("Wide stars, from seeing or focus", Advice.IF_WIDE),
          "lasting": Message("Wide stars, as in the last exposures: probably poor seeing"),
          "extreme": Message("Very wide stars: FWHM {fwhm:size}, from seeing or focus",
-                            Advice.IF_UNUSUAL, Judgement.USABLE),
+                            Advice.CHECK_USUAL_WIDTH, Judgement.USABLE),
          "region": Message("Wide, elongated or doubled stars in {extent:percent} of the field{place}",
                            Advice.IF_PARTLY_WIDE,
                            explains=(ELLIPTICITY, USABLE))},
@@ -319,7 +322,7 @@ class CauseKind(StrEnum):
         "Pointing error", "The stars are not where the header's coordinates predict them.",
         {"unknown": Message("Wrong field: the stars do not match the header's coordinates", Advice.ACQUIRE_FIELD, BAD),
          "changed": Message("Other stars than before at these coordinates: probably a pointing error",
-                            "If the target is not in the field, acquire it again.", Judgement.USABLE),
+                            "Check whether the target is in the field; if not, acquire it again.", Judgement.USABLE),
          "spectrum": Message("Target lost: the brightest spectrum is fainter than the target's, and {offset:size} from its place",
                              Advice.ACQUIRE_TARGET, BAD, role=Role.SPECIFIC,
                              alert_group=TARGET),
@@ -329,7 +332,7 @@ class CauseKind(StrEnum):
          "far": Message("Pointing error: the field is offset by {offset:size}, {fraction:percent} of its width",
                         Advice.ACQUIRE_FIELD, BAD, role=Role.SPECIFIC),
          "offset": Message("Pointing offset: {offset:size}, {fraction:percent} of the field's width",
-                           "If the target is too close to the edge, re-centre it.", role=Role.SPECIFIC)},
+                           "Check whether the target is too close to the edge; if so, re-centre it.", role=Role.SPECIFIC)},
         is_actionable=True, role=Role.CONSEQUENCE)
     WRONG_FILTER = "wrong_filter", CauseSpec(
         "Wrong filter", "The flux of stars does not match the filter that the header names.",
@@ -341,7 +344,7 @@ class CauseKind(StrEnum):
     LIGHT_MISSING = "light_missing", CauseSpec(
         "Loss of light", "Something blocks the beam, the shutter closed early, or dew scatters the light.",
         {"obstruction": Message("Stars and sky are both fainter: {mag:mag} lost to an obstruction or to cloud",
-                                "If the sky is clear, check the dome, the covers and the shutter."),
+                                "Check whether the sky is clear; if so, check the dome, the covers and the shutter."),
          "vignetted": Message("Dome vignetting: the header says that the dome is in the beam, and stars are {mag:mag} fainter",
                               Advice.CHECK_DOME),
          "reported": Message("Dome vignetting: the header says that the dome is in the beam", Advice.CHECK_DOME),
@@ -414,7 +417,7 @@ class CauseKind(StrEnum):
     STREAKS = "streaks", CauseSpec(
         "Streak", "A satellite, aircraft or meteor crossed the field. Sources under its track cannot be measured.",
         {"streak": Message("Streak: a satellite or aircraft crossed the field",
-                           "If the streak crosses your target, repeat the exposure.")},
+                           "Check whether the streak crosses your target; if so, repeat the exposure.")},
         explains=(USABLE,), is_always_reported=True)
 
     # The camera and its data.
@@ -466,7 +469,8 @@ class CauseKind(StrEnum):
         {"conflict": Message("Inconsistent header: {details}")},
         is_always_reported=True)
     CALIBRATION = "calibration", CauseSpec(
-        "Failed verification", "A bias, dark or flat failed a test. The Calibrations page shows the test and the amplifier.")
+        "Failed verification", "A bias, dark or flat failed a test. The Calibrations page shows the test and the amplifier.",
+        {"electronics": Message("{finding}", Advice.IF_CAMERA_FAILS, BAD)})
 
     # The site's own requirements.
 

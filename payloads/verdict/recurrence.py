@@ -4,9 +4,12 @@ from collections.abc import Callable, Iterable
 from itertools import islice
 
 from payloads.verdict.actions import DECISIONS, N_REMEMBERED, REPEATED_SUFFIX, Advice
+from payloads.verdict.decide import decide_verdict
 from payloads.verdict.grades import Judgement
 from payloads.verdict.models import Cause
 from payloads.verdict.verdict import Verdict
+
+HARMLESS_NOTE = "It lasts, but needs no action while the exposures are Good"
 
 ReadEarlier = Callable[[], Iterable[Verdict]]
 """Yields the verdicts before an exposure, newest first."""
@@ -15,13 +18,15 @@ ReadEarlier = Callable[[], Iterable[Verdict]]
 def decide_conditional_actions(verdict: Verdict, read_earlier: ReadEarlier) -> Verdict:
     """Return a verdict in which no action waits for a condition that the earlier exposures have met.
 
-    Such an action becomes an order. If the exposure is Good in spite of a lasting fault, it is dropped instead.
+    Such an action becomes an order. If the exposure is Good in spite of a lasting fault, the cause says that it needs none.
     """
     recurring = [cause for cause in verdict.causes_to_correct if _is_condition_met(cause, read_earlier)]
     if not recurring:
         return verdict
 
     causes = tuple(_decide(cause, verdict.judgement) if cause in recurring else cause for cause in verdict.causes)
+    if verdict.judgement is Judgement.GOOD:
+        return decide_verdict(verdict.checks, causes, not_measured=verdict.not_measured)
     decided = verdict.model_copy(update={"causes": causes})
     return decided.model_copy(update={"advice": decided.causes_to_correct[0].advice})
 
@@ -48,5 +53,5 @@ def _decide(cause: Cause, judgement: Judgement) -> Cause:
     decision = DECISIONS[cause.message.action]
     is_sporadic = decision.n_earlier == N_REMEMBERED  # The next such fault may spoil its exposure.
     if judgement is Judgement.GOOD and not is_sporadic:
-        return cause.model_copy(update={"advice": ""})
+        return cause.model_copy(update={"text": f"{cause.text}. {HARMLESS_NOTE}", "advice": ""})
     return cause.model_copy(update={"variant": f"{cause.variant}{REPEATED_SUFFIX}", "advice": decision.advice.value})

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from payloads.verdict.actions import Advice
 from payloads.verification.models import Interval, Outcome, TestResult
 
 
@@ -43,7 +44,7 @@ def _format_electrons(value: float) -> str:
 
 
 _CHECK_DARKNESS = "Check for stray light and for a stable sensor temperature, then repeat the exposures."
-_CHECK_ELECTRONICS = "Repeat the exposure. If it fails again, inspect the amplifier."
+_CHECK_ELECTRONICS = Advice.IF_CAMERA_FAILS.value
 _CHECK_GAIN = "Check `gain` in the camera's definition."
 
 # fmt: off
@@ -110,9 +111,8 @@ class Fault(NamedTuple):
     action: str
 
 
-_DEAD = Fault(
-    "dead", "Dead amplifier", "Repeat the exposure. If it fails again, report the amplifier to camera support."
-)
+_DEAD = Fault("dead", "Dead amplifier", _CHECK_ELECTRONICS)
+_CHANGED_BIAS = Fault("changed_bias", "Changed bias level", _CHECK_ELECTRONICS)
 _STRAY_LIGHT = Fault("stray_light", "Light leak or warm sensor", _CHECK_DARKNESS)
 _UNEVEN_LIGHT = Fault(
     "uneven_light", "Shaded or unevenly lit flat", "Check the dome, the screen and the lamp, then repeat the flats."
@@ -133,11 +133,11 @@ def explain_test(result: TestResult, kind: str) -> tuple[str, str]:
 
     The finding has no final full stop. It names the test, so that its entry in the thresholds can be found.
     """
-    explanation = _EXPLANATIONS.get(f"{kind} {result.test}") or _EXPLANATIONS.get(result.test)
+    explanation = _find_explanation(result.test, kind)
     if explanation is None or kind not in _EXPLAINED_KINDS:
         explanation = _Explanation(
             "The measured value is {value}",
-            "Repeat the exposures. If the test fails again, inspect the camera.",
+            _CHECK_ELECTRONICS,
             lambda value: f"{_format_plain(value)} {result.unit}".rstrip(),
         )
     if result.value is None:
@@ -147,6 +147,22 @@ def explain_test(result: TestResult, kind: str) -> tuple[str, str]:
     limit_text = "" if limit is None else f", limit {explanation.format_number(limit)}"
     finding = explanation.finding.format(value=explanation.format_number(result.value))
     return f"{finding} (test {result.test}{limit_text})", explanation.action if has_failed else ""
+
+
+def _find_explanation(test: str, kind: str) -> _Explanation | None:
+    return _EXPLANATIONS.get(f"{kind} {test}") or _EXPLANATIONS.get(test)
+
+
+def blames_electronics(cause: str, kind: str) -> bool:
+    """Return whether a failure only asks for a repeat that confirms a fault of the camera.
+
+    ``cause`` is the metric ``verify_cause``: a test, and the code of a fault if it indicates one.
+    """
+    test, _, fault = cause.partition(" ")
+    if fault:
+        return fault in {_DEAD.code, _CHANGED_BIAS.code, _CHANGED_GAIN.code}
+    explanation = _find_explanation(test, kind)
+    return explanation is None or explanation.action is _CHECK_ELECTRONICS
 
 
 def name_fault(result: TestResult, kind: str, *, is_widespread: bool) -> Fault | None:
@@ -159,11 +175,7 @@ def name_fault(result: TestResult, kind: str, *, is_widespread: bool) -> Fault |
     if result.test == "READ_NOISE":
         return _DEAD if result.value < 1.0 else Fault("noisy", "Noisy amplifier", _EXPLANATIONS["READ_NOISE"].action)
     if result.test in {"MEAN", "DARK_CURRENT"}:
-        return (
-            _STRAY_LIGHT
-            if is_widespread and result.value > 0
-            else Fault("changed_bias", "Changed bias level", _CHECK_ELECTRONICS)
-        )
+        return _STRAY_LIGHT if is_widespread and result.value > 0 else _CHANGED_BIAS
     if kind != "flat":
         return None
 

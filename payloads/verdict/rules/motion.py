@@ -116,7 +116,7 @@ def find_elongation(signals: Signals) -> Finding | None:
 
     is_persistent = signals.blur.is_elongation_persistent(is_significant=finding.is_significant)
     if is_persistent and signals.blur.is_elongation_constant:
-        return finding.as_variant("constant")
+        return finding.as_variant("in_focus" if signals.focus.is_as_sharp_as_sweep else "constant")
     if finding.is_significant and signals.blur.is_wide_and_flat:
         return finding.as_variant("oval")
     if is_persistent:

@@ -140,7 +140,7 @@ def test_a_sweep_keeps_the_grades_but_advises_only_when_the_minimum_is_bracketed
     telescope = Telescope().expose(*[BEST] * 4).sweep((-400, -300, -200, -100, 0, 100, 200))
     verdicts = list(judge_records(telescope.records))[4:]
     assert [verdict.is_in_sweep for verdict in verdicts] == [False, False, *[True] * 5]
-    assert {verdict.advice for verdict in verdicts[2:5]} == {"If the sweep has ended, extend it to higher positions."}
+    assert {verdict.advice for verdict in verdicts[2:5]} == {"Before you end the sweep, extend it to higher positions."}
     assert int(verdicts[-1].advice.split()[-2]) == pytest.approx(BEST, abs=10)
     in_hindsight = list(judge_records(telescope.records, with_hindsight=True))[4:]
     assert [verdict.judgement for verdict in in_hindsight] == ["bad", "bad", "bad", "usable", "good", "usable", "bad"]

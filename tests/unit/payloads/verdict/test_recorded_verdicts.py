@@ -110,6 +110,7 @@ def test_every_message_is_recorded_unless_its_cause_has_a_test_file():
     kinds = [kind for kind in CauseKind if not Path(__file__).with_name(f"test_{kind}.py").exists()]
     messages = {(kind.value, variant) for kind in kinds for variant in kind.spec.messages}
     messages -= {message for message in messages if message[1].endswith(REPEATED_SUFFIX)}  # See test_recurrence.py.
+    messages -= {("motion", "in_focus"), ("calibration", "electronics")}  # See test_recurrence.py.
     messages -= {("deliberate_defocus", "sweep_short")}  # See test_unfinished_sweep.py.
     messages -= {tuple(name.split(".")) for name in SERIES}
     assert messages - {(cause["kind"], cause["variant"]) for cause in causes} == set()

@@ -4,8 +4,10 @@ import re
 
 import pytest
 
-from payloads.verdict.actions import DECISIONS
+from payloads.verdict.actions import DECISIONS, Advice
+from payloads.verdict.calibrations import judge_verification
 from payloads.verdict.causes import CauseKind
+from payloads.verdict.recurrence import decide_conditional_actions
 from tests.support.features import judge_last, make_features, reported
 from tests.support.judged_series import judge_records, judge_series
 from tests.unit.payloads.focus.test_focuser import BEST, SEEING, Telescope
@@ -29,6 +31,25 @@ def test_every_action_that_waits_for_other_exposures_has_a_decision():
     assert not any("If" in decision.advice for decision in DECISIONS.values())
 
 
+def test_no_other_action_begins_with_a_condition():
+    assert {text for text in TEMPLATES if text.startswith("If")} <= set(DECISIONS)
+
+
+@pytest.mark.parametrize(
+    ("cause", "action", "expected"),
+    [
+        ("AMP_CORNER", Advice.IF_CAMERA_FAILS, ["if_camera_fails", "check_camera"]),
+        ("READ_NOISE dead", Advice.IF_CAMERA_FAILS, ["if_camera_fails", "check_camera"]),
+        ("MEAN stray_light", "Check for stray light.", ["calibration.failed"] * 2),
+    ],
+)
+def test_a_calibration_that_fails_again_is_not_repeated_for_ever(cause, action, expected):
+    metrics = {"verify_outcome": "fail", "verify_finding": "A fault", "verify_cause": cause, "verify_action": action}
+    first = judge_verification(metrics, image_type="bias")
+    second = decide_conditional_actions(first, lambda: [first])
+    assert list_codes([first, second]) == expected
+
+
 def test_an_action_of_several_messages_has_one_code():
     assert [text for text in TEMPLATES if TEMPLATES.count(text) > 1 and not hasattr(text, "code")] == []
 
@@ -48,6 +69,7 @@ def test_a_lasting_fault_within_the_limits_needs_no_action():
     verdicts = list(judge_records(make_night(*[{"noise": 37.0}] * 3)))[8:]
     assert [(verdict.judgement, reported(verdict)) for verdict in verdicts] == [("good", ["excess_noise"])] * 3
     assert list_codes(verdicts) == ["if_noisy", "if_noisy", ""]
+    assert [verdict.reason.endswith("no action while the exposures are Good.") for verdict in verdicts] == [0, 0, 1]
 
 
 def test_no_sweep_is_ordered_again_after_one_has_found_no_sharper_stars():
@@ -56,6 +78,15 @@ def test_no_sweep_is_ordered_again_after_one_has_found_no_sharper_stars():
     telescope.expose(*[BEST] * 3).sweep((-600, -400, -200, 0, 200, 400, 600)).expose(*[BEST] * 4)
     codes = list_codes(judge_records(telescope.records))
     assert (codes[22], codes[-4:]) == ("sweep_focus", [""] * 4)
+
+
+def test_stars_that_stay_elongated_after_a_sweep_get_no_second_one():
+    records = Telescope().expose(*[BEST] * 6).sweep().records
+    focuser = {"focus_position_mm": BEST / 1000, "focuser_unit": ("steps", 1e-3), "physical_filter": "R"}
+    for time_s in (60.0, 240.0) * 2:
+        setup = focuser | {"exposure_time_s": time_s}
+        records.append(make_features(len(records), fwhm=SEEING, ellipticity=0.5, setup=setup))
+    assert judge_last(records).advice == "Check the collimation and the wind."
 
 
 def test_the_position_of_the_focuser_is_the_value_of_its_action():

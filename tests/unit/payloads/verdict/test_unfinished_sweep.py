@@ -26,7 +26,7 @@ def test_a_sweep_has_no_action_while_its_header_announces_more_exposures(group_s
     assert bool(verdict.advice) is has_action
 
 
-@pytest.mark.parametrize(("is_announced", "beginning"), [(True, "Extend the sweep"), (False, "If the sweep has ended")])
+@pytest.mark.parametrize(("is_announced", "beginning"), [(True, "Extend the sweep"), (False, "Before you end")])
 def test_a_sweep_that_ends_as_announced_before_best_focus_is_to_be_extended(is_announced, beginning):
     records = []
     for index in range(4):

@@ -31,7 +31,7 @@ def make_verification(test: str, outcome: Outcome, *values: float | None) -> Ver
             Outcome.FAIL,
             (0.15, 0.36),
             "The noise differs by +36 % from the expected noise (test NOISE, limit +10 %) in R22_S11 C01, and similarly in 1 more.",
-            "Repeat the exposure. If it fails again, inspect the amplifier.",
+            "Repeat the exposure. If it fails again, have the camera checked.",
         ),
         (
             Outcome.WARN,

@@ -27,7 +27,7 @@ function showWord(node, { word, grade, qualifier }) {
 /** The headline for an exposure that was the last one for too long. */
 export function insteadOf(said, row, { mark, word }) {
   const reason = `The last exposure, ${row.short_name}, ${JUDGED.has(said.mark) ? "was" : "is"} ${said.word.toLowerCase()}.`;
-  const advice = mark === "late" ? "If the camera is exposing, find out why its files do not arrive." : "";
+  const advice = mark === "late" ? "Check whether the camera is exposing; if so, find out why its files do not arrive." : "";
   return { ...said, mark, word, grade: word, qualifier: "", reason, advice, so_far: null, also: [], unchecked: [], missing: [] };
 }
 
