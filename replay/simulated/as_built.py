@@ -85,8 +85,8 @@ def vignette(light: NDArray[np.float32], detector: Detector) -> None:
     columns = np.arange(detector.width)
     radii_mm, fractions = zip(*LIGHT_BY_RADIUS_MM.items(), strict=True)
     for first in range(0, detector.height, VIGNETTING_STEP_PX):
-        middle_row = np.full(detector.width, first + (VIGNETTING_STEP_PX - 1) / 2)
-        radius_mm = np.hypot(*detector_to_focal_plane(detector, columns, middle_row))
+        x_mm, y_mm = detector_to_focal_plane(detector, columns, first + (VIGNETTING_STEP_PX - 1) / 2)
+        radius_mm = np.sqrt(x_mm**2 + y_mm**2)  # np.hypot takes several times as long.
         light[first : first + VIGNETTING_STEP_PX] *= np.interp(radius_mm, radii_mm, fractions).astype(np.float32)
 
 

@@ -7,6 +7,7 @@ import math
 
 import numpy as np
 from numpy.typing import NDArray
+from scipy import fft
 
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_detector
 from rapid.definitions.camera.models import Detector
@@ -74,8 +75,6 @@ def add_galaxies(
     rng
         Source of the sizes and shapes.
     """
-    from scipy.signal import fftconvolve
-
     for column, row, flux in zip(np.rint(x).astype(int), np.rint(y).astype(int), flux_e, strict=True):
         scale_px = GALAXY_RADIUS_ARCSEC * rng.lognormal(0.0, 0.45) / EXPONENTIAL_HALF_LIGHT / pixel_scale_arcsec
         half_size = min(math.ceil(7 * scale_px), MAX_GALAXY_HALF_SIZE_PX)
@@ -84,8 +83,16 @@ def add_galaxies(
             *_deproject_disc(offsets[None, :], offsets[:, None], rng.uniform(0, math.pi), rng.uniform(0.3, 1))
         )
         disc = np.exp(-radius / scale_px)
-        stamp = np.maximum(fftconvolve(disc * (flux / disc.sum()), psf), 0.0)
+        stamp = np.maximum(_convolve(disc * (flux / disc.sum()), psf), 0.0)
         add_stamp(image, stamp, column - len(stamp) // 2, row - len(stamp) // 2)
+
+
+def _convolve(image: Array, kernel: NDArray[np.float32]) -> Array:
+    """Return the full convolution. Importing `scipy.signal` for it would delay the demo's first picture by seconds."""
+    height, width = np.add(image.shape, kernel.shape) - 1
+    padded = [fft.next_fast_len(side, real=True) for side in (height, width)]
+    product = fft.rfft2(image, padded) * fft.rfft2(kernel, padded)
+    return np.asarray(fft.irfft2(product, padded)[:height, :width])
 
 
 def add_aureoles(image: NDArray[np.float32], x: Array, y: Array, flux_e: Array, *, pixel_scale_arcsec: float) -> None:
