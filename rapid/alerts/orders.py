@@ -3,6 +3,7 @@
 from collections.abc import Iterable
 
 from payloads.verdict.actions import Action, Advice
+from payloads.verdict.grades import Judgement
 from rapid.alerts.exposures import AlertExposure
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.stores.alerts.models import Order
@@ -14,7 +15,7 @@ MAX_REMAINING_FRACTION = 0.5
 def note_carried_out(order: Order, exposures: Iterable[AlertExposure], focuser_unit_mm: float) -> Order:
     """Return an order with the newest exposure that shows an earlier one of its code carried out.
 
-    Only orders that concern the focus leave a trace in the headers.
+    Only orders that concern the focus leave a trace in the headers. Any other is done once its fault has gone.
     """
     carried_out_in = 0
     pending: tuple[Action, AlertExposure] | None = None
@@ -35,7 +36,8 @@ def _is_carried_out(action: Action, ordering: AlertExposure, later: AlertExposur
     before_mm = StoredMetadata(ordering.values).focus_z_mm
     after_mm = StoredMetadata(later.values).focus_z_mm
     if action.value is None or before_mm is None or after_mm is None:
-        return False
+        is_good = later.values["verdict"] == Judgement.GOOD and later.is_sky is ordering.is_sky
+        return is_good and not later.actions
 
     ordered_mm = action.value / 1000.0
     if action.code == Advice.SET_FOCUSER.code:

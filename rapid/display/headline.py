@@ -60,7 +60,7 @@ class MissedRequirement(FrozenModel):
     mark: HeadlineStatus = Field(
         description="Status: `usable` if the limit is exceeded by at most 10%, otherwise `bad`."
     )
-    text: str = Field(description="The limit as text, such as 'limit 1.1″ at the zenith'.")
+    text: str = Field(description="The limit as text, such as 'zenith 1.3″, limit 1.1″'.")
 
 
 class Headline(FrozenModel):
@@ -256,12 +256,15 @@ def _describe_missing_checks(verdict: Verdict) -> list[str]:
     ]
 
 
-_LIMIT_SUFFIXES: dict[str, str] = {LimitedQuantity.IMAGE_QUALITY: " at the zenith", LimitedQuantity.SKY: " a dark sky"}
-"""Text after a limit and its unit. The sky background's unit is a factor, as in "limit 2× a dark sky"."""
+_CONVERSIONS: dict[str, str] = {LimitedQuantity.IMAGE_QUALITY: "zenith {}", LimitedQuantity.SKY: "{} dark sky"}
+"""How to name a checked value that differs from the measured one beside it. A tile has two short lines."""
 
 
 def _describe_missed_requirement(check: Check) -> MissedRequirement:
-    text = f"limit {check.format_number(check.limit)}{_LIMIT_SUFFIXES.get(check.requirement, '')}"
+    text = f"limit {check.format_number(check.limit)}"
+    if check.value and check.requirement in _CONVERSIONS:
+        value = _CONVERSIONS[check.requirement].format(check.format_number(check.value))
+        text = f"{value}, {text}"
     return MissedRequirement(requirement=check.requirement, mark=HeadlineStatus(check.judgement.value), text=text)
 
 

@@ -56,6 +56,9 @@ class Handover(ReportModel):
     unsolved_alerts: list[Alert] = Field(
         default_factory=list, description="Alerts that have closed only because observing has stopped."
     )
+    earlier_alerts: list[Alert] = Field(
+        default_factory=list, description="The unsolved alerts of earlier nights, until an exposure is Good."
+    )
     exclusions: list[Exclusion] = Field(
         default_factory=list, description="The exclusions that applied during the night."
     )
@@ -158,7 +161,7 @@ def make_handover(
         n_detectors=len(camera.detectors),
         n_imported=sum(summary.imported_from is not None for summary in exposures),
         open_alerts=[alert.as_shown() for alert in alerts if alert.is_open],
-        unsolved_alerts=_list_unsolved(alerts, exposures),
+        unsolved_alerts=list_unsolved(alerts, exposures),
         clock_readings=list_clock_readings(summary.info for summary in exposures),
         exclusions=list(exclusions),
         stops=list(stops),
@@ -181,18 +184,22 @@ def make_handover(
     )
 
 
-def _list_unsolved(alerts: Sequence[Alert], exposures: Sequence[ExposureSummary]) -> list[Alert]:
+def is_good_sky(summary: ExposureSummary) -> bool:
+    """Return whether an exposure of the sky is Good, which shows that earlier problems are solved."""
+    return summary.is_sky and summary.verdict is not None and summary.verdict.judgement is Judgement.GOOD
+
+
+def list_unsolved(alerts: Sequence[Alert], exposures: Sequence[ExposureSummary]) -> list[Alert]:
     """Return the alerts that a pause or the end of the night has closed, unless a Good exposure has followed."""
     last_by_key = {alert.problem.key: alert for alert in sorted(alerts, key=attrgetter("id"))}
 
     # For each exposure of the sky since the last Good one, the problem may still exist.
     since_good = set()
     for summary in reversed(exposures):
-        if not summary.is_sky or summary.verdict is None:
-            continue
-        if summary.verdict.judgement is Judgement.GOOD:
+        if is_good_sky(summary):
             break
-        since_good.add(summary.exposure)
+        if summary.is_sky:
+            since_good.add(summary.exposure)
 
     return [
         alert

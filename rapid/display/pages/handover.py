@@ -1,6 +1,7 @@
 """The shift handover, a summary of what the next observer needs to know about a night, as JSON and above its log."""
 
 from datetime import UTC, datetime
+from functools import partial
 
 from fastapi import APIRouter, Response
 
@@ -10,30 +11,47 @@ from rapid.display.live.archive import NightArchive
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.pages.routes import DayParameter, PageRenderer, page_router, read_day
 from rapid.errors import StoreError
-from rapid.reports.handover import Handover, make_handover, read_exclusions, read_stops
+from rapid.reports.handover import Handover, is_good_sky, list_unsolved, make_handover, read_exclusions, read_stops
 from rapid.reports.page import render_handover
+from rapid.stores.alerts.models import Alert
 from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.models import ExposureSummary
+
+MAX_EARLIER_NIGHTS = 3
+"""Number of earlier nights with exposures that are searched for unsolved problems. Some may have only calibrations."""
 
 
 def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> APIRouter:
     """Return the routes of the handover."""
     router, html_router, render = APIRouter(tags=["night log"]), page_router(archive), PageRenderer(archive)
     camera, reader, engine = archive.camera, archive.reader, archive.reader.results.engine
+    alert_store = AlertStore(engine)
+
+    async def read_earlier_alerts(day_obs: int, exposures: list[ExposureSummary]) -> list[Alert]:
+        """Return the alerts that earlier nights have left unsolved. No night before the last Good exposure is read."""
+        alerts: list[Alert] = []
+        earlier_nights = [night.day_obs for night in await archive.nights() if night.day_obs < day_obs]
+        for night in earlier_nights[:MAX_EARLIER_NIGHTS]:
+            if any(map(is_good_sky, exposures)):
+                break
+            alerts += await reader.query_results(partial(alert_store.of_night, camera, night))
+            exposures = select_main_pipeline_summaries(await read_night_summaries(reader, night)) + exposures
+        return list_unsolved(alerts, exposures)
 
     @router.get("/api/nights/{day_obs}/handover", summary="What the next observer needs to know")
     async def handover(day_obs: DayObs) -> Handover:
         """Return open alerts, exclusions, CCD selections, the last focus, the transparency and the observers' notes."""
         summaries = await read_night_summaries(reader, day_obs)
+        main_pipeline_summaries = select_main_pipeline_summaries(summaries)
 
         def read_handover() -> Handover:
-            main_pipeline_summaries, now = select_main_pipeline_summaries(summaries), datetime.now(UTC)
-            alert_store, is_current_night = AlertStore(engine), day_obs == reader.night.day_obs
+            now = datetime.now(UTC)
             alerts = alert_store.of_night(camera, day_obs)
-            if is_current_night:  # An alert of an earlier night may still be firing.
+            if day_obs == reader.night.day_obs:  # An alert of an earlier night may still be firing.
                 alerts = [*alert_store.list_firing(camera.name, now=now), *(one for one in alerts if not one.is_open)]
             return make_handover(
                 camera,
@@ -45,7 +63,9 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
                 stops=read_stops(NightStateStore(engine), camera, day_obs, main_pipeline_summaries, now=now),
             )
 
-        return await reader.query_results(read_handover)
+        state = await reader.query_results(read_handover)
+        earlier_alerts = await read_earlier_alerts(day_obs, main_pipeline_summaries)
+        return state.model_copy(update={"earlier_alerts": earlier_alerts})
 
     async def read_next_ccd_selection() -> str:
         """Return the expression that selects which CCDs of the next exposure are processed first."""

@@ -3,15 +3,20 @@
 import csv
 from datetime import UTC, datetime
 
+import httpx
 import pytest
 from playwright.sync_api import expect
 
-from payloads.verdict.verdict import Judgement
+from payloads.verdict.verdict import Judgement, Verdict
+from rapid.stores.alerts.models import Order, Resolution
+from rapid.stores.alerts.store import AlertStore
 from rapid.stores.nightlog.store import NightLog
 from tests.integration.rapid.display import test_review
 from tests.integration.rapid.display.stage import DAY_OBS, TOKEN
 from tests.integration.rapid.display.test_alert_bar import BAD, raise_alerts
 from tests.integration.rapid.display.test_review import FIRST, expose, read_grades
+from tests.integration.rapid.display.test_verdict_on_pages import gather
+from tests.integration.rapid.publish.alerts.test_orders import make_defocus
 
 pytestmark = pytest.mark.browser
 
@@ -42,6 +47,51 @@ def test_an_alert_moves_no_button_and_has_the_words_of_the_banner(open_page, sta
         expect(page.locator("#alerts")).to_contain_text(words)
         expect(page.get_by_role("button", name="Acknowledge")).to_be_in_viewport(ratio=1)
         assert button.bounding_box()["y"] == top
+
+
+def test_the_banner_gives_no_order_that_was_acknowledged(open_page, stage, url):
+    def defocus(seq_num, move_um):
+        verdict = make_defocus(move_um)
+        stage.post(seq_num)
+        stage.finish([0])
+        gather(stage, verdict)
+        expect(page.locator("#seq")).to_contain_text(str(seq_num))
+        (action,) = verdict.actions
+        changes = {"text": f"Defocus. Action: {action.text}", "action": action.text, "exposure_id": FIRST + seq_num}
+        return BAD.model_copy(update=changes | {"orders": (Order(**dict(action)),)})
+
+    page = open_page(f"{url}/#token={TOKEN}")
+    advice, notes = page.locator("#verdict .advice"), page.locator("#verdict-missing")
+    raise_alerts(stage, defocus(13, 60))
+    expect(advice).to_contain_text("+60 µm")
+    page.get_by_role("button", name="Acknowledge").click()
+    expect(advice).to_be_empty()
+
+    repeated = defocus(14, 61)  # The alert follows a moment later, or not at all if the exposure is Usable.
+    expect(notes).to_contain_text("Already acknowledged: “Move the camera hexapod by +61 µm.”")
+    raise_alerts(stage, repeated)
+    expect(advice).to_be_empty()
+
+    after_move = repeated.orders[0].model_copy(update={"carried_out_in": FIRST + 14})
+    raise_alerts(stage, repeated.model_copy(update={"orders": (after_move,)}))
+    expect(advice).to_contain_text("+61 µm")
+    expect(page.locator("#alerts")).to_have_attribute("data-state", "serious")
+
+    defocus(15, 90)
+    expect(advice).to_contain_text("+90 µm")
+
+
+def test_the_log_of_the_next_night_points_to_an_unsolved_problem_until_an_exposure_is_good(stage, serve):
+    expose(stage, 13, 2.3)
+    url = serve(stage.settings)
+    store, now = AlertStore(stage.results.engine), datetime.now(UTC)
+    store.reconcile("LATISS", [BAD], now=now, day_obs=DAY_OBS)
+    store.reconcile("LATISS", [], now=now, resolutions={BAD.key: Resolution.NOT_OBSERVING})
+    assert "are not good" in httpx.get(f"{url}/handover/{DAY_OBS + 1}").text
+
+    changes = {"day_obs": DAY_OBS + 1, "exposure": FIRST + 100_001, "verdict": Verdict(judgement="good")}
+    stage.results.put_summary(stage.results.latest_summary("LATISS", FIRST + 1).model_copy(update=changes))
+    assert "are not good" not in httpx.get(f"{url}/handover/{DAY_OBS + 1}").text
 
 
 def test_a_bad_exposure_has_another_colour_than_a_good_one(open_page, stage, serve):

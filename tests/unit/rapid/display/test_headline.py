@@ -55,7 +55,7 @@ def test_the_headline_has_the_reason_action_and_main_cause_of_the_verdict():
     assert shown.reason == "1.6″, of which focus 1.1″."
     assert shown.advice == "Move the camera hexapod by −42 µm."
     assert [(item.requirement, item.mark, item.text) for item in shown.missed] == [
-        ("image_quality", HeadlineStatus.BAD, "limit 1.2″ at the zenith")
+        ("image_quality", HeadlineStatus.BAD, "zenith 1.6″, limit 1.2″")
     ]
 
 

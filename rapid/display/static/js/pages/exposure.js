@@ -260,6 +260,11 @@ document.addEventListener("imageage", () => {
   showOverview();
   reloadEvidence.now();
 });
+document.addEventListener("acknowledgements", () => {
+  if (isOutdated(view.row) || !view.row.headline.actions.length) return;
+  showOverview();
+  reloadEvidence.now();
+});
 const reload = gently(refresh);
 const stream = new LiveStream({
   after: data.as_of,

@@ -478,7 +478,7 @@ startShell({
 });
 $("#live").addEventListener("click", live);
 mountObserver(() => shown?.row);
-document.addEventListener("imageage", showJudgement);
+for (const change of ["imageage", "acknowledgements"]) document.addEventListener(change, showJudgement);
 for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEventListener("click", () => explainVerdict(shown?.row, shown?.row.headline ?? headline, camera.goals));
 $("#fit-colours").addEventListener("click", () => {
   plane.fits = !plane.fits;

@@ -4,6 +4,8 @@ import { el } from "./dom.js";
 import { namePerson } from "./people.js";
 import { formatMinute, toNightTime } from "./simulated_clock.js";
 
+/** @import { Action } from "./types.js" */
+
 /** @typedef {{at: string, value: number | string | boolean | null, exposure_id: number | null, detail: string}} Reading */
 /** @typedef {{id: number, matches: string, by: string, reason: string, ends_at: string}} Silence */
 /** @typedef {{state: "observing" | "paused" | "ended", reason: string, by: string, at: string | null}} NightState */
@@ -15,6 +17,7 @@ import { formatMinute, toNightTime } from "./simulated_clock.js";
  * @property {string} severity
  * @property {string} text
  * @property {string} action
+ * @property {Action[]} orders
  * @property {string} title
  * @property {number | null} exposure_id
  * @property {number[]} exposures
@@ -36,6 +39,7 @@ import { formatMinute, toNightTime } from "./simulated_clock.js";
  * @property {string | null} request_id
  * @property {string} seen_by
  * @property {string | null} seen_at
+ * @property {Action[]} acknowledged_orders
  * @property {Silence | null} silence
  */
 
@@ -88,7 +92,8 @@ export function nameProblem({ key, title }) {
  * @param {Alert} alert
  */
 export function isCalling({ over_at: end, seen_by: acknowledger, silence, trouble }) {
-  return !(end || acknowledger || silence || trouble.is_recovering || trouble.severity === "none");
+  const isAnswered = acknowledger && !trouble.action; // A new order needs a new acknowledgement.
+  return !(end || isAnswered || silence || trouble.is_recovering || trouble.severity === "none");
 }
 
 /**

@@ -1,5 +1,7 @@
 // Types of the API's documents, as far as the checked scripts use them. The models are in rapid/display/models.py.
 
+/** @typedef {{code: string, text: string, value: ?number, error: ?number, names: string[]}} Action */
+
 /**
  * @typedef {object} Headline
  * @property {string} mark
@@ -8,6 +10,7 @@
  * @property {string} qualifier
  * @property {string} reason
  * @property {string} advice
+ * @property {Action[]} actions
  * @property {string[]} also
  * @property {string[]} further_advice
  * @property {?string} cause

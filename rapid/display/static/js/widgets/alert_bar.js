@@ -1,5 +1,6 @@
 // The bar on every page with the most urgent firing alert.
 
+import { learnAlerts } from "../shared/advice.js";
 import { describeResponse, formatPeriod, isCalling, nameProblem, nameState } from "../shared/alerts.js";
 import { boot, el, getJSON } from "../shared/dom.js";
 import { makeAlertButtons, showRelatedAlerts } from "./alert_list.js";
@@ -81,6 +82,7 @@ export function startAlertBar() {
     const news = alerts.filter((alert) => known && isNews(alert, known));
     known = alerts;
     show(bar, alerts);
+    learnAlerts(alerts);
     news.forEach(notify);
     if (news.length) sound(news[0]).then((isHeard) => bar.toggleAttribute("data-silent", !isHeard));
     await showRelatedAlerts();

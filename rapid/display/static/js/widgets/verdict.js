@@ -1,6 +1,6 @@
 // The verdict on an exposure: word, reason and advice. A click shows the evidence.
 
-import { isOutdated } from "../shared/advice.js";
+import { isOutdated, listAcknowledged } from "../shared/advice.js";
 import { $, el, elsewhere, getJSON, setText } from "../shared/dom.js";
 import { markOf, number } from "../shared/format.js";
 import { isPercent, shownValue } from "../shared/percent.js";
@@ -113,7 +113,7 @@ export function evidence({ headline, verdict, explanations }, { row = null, isFo
     ...section("Not measured", verdict.not_measured, table(verdict.not_measured.map((one) => [one.what, one.why]))),
   ];
   const meaningOf = (cause) => meaning.get(cause.kind === "site_limit" ? cause.variant : cause.kind);
-  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaningOf(cause)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaningOf(cause), isOutdated(row)));
+  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaningOf(cause)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaningOf(cause), isOutdated(row) || listAcknowledged(row).includes(cause.advice)));
   const [reported, minor] = [causes(false), causes(true)];
   return [
     ...reported,

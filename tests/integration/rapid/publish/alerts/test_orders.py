@@ -95,6 +95,15 @@ def test_a_further_action_does_not_bring_the_move_back(watch):
     assert watch.problem.text.endswith("was “Move the camera hexapod by +61 µm.” Action: Check.")
 
 
+@pytest.mark.parametrize(("focus_z_mm", "is_new"), [(None, True), (1.0, False)], ids=["no header", "not moved"])
+def test_a_fault_that_returns_while_its_alert_recovers_has_a_new_order(watch, focus_z_mm, is_new):
+    watch.expose(Verdict(judgement="good"), focus_z_mm=focus_z_mm)
+    assert watch.problem.is_recovering
+
+    watch.expose(make_defocus(61), focus_z_mm=focus_z_mm)
+    assert bool(watch.problem.action) is is_new
+
+
 def test_ending_the_night_keeps_an_unsolved_problem_in_the_handover(watch):
     watch.set_night(NightState.ENDED)
     assert not any(alert.is_open for alert in watch.alerts)
