@@ -6,6 +6,7 @@ from payloads.verdict.verdict import Verdict, recall_advice
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.times import as_utc
 from rapid.stores.alerts.night_state import NightState, NightStateStore
+from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.newest import read_latest_summaries, select_newest_summaries
 from rapid.stores.results.store import ResultsStore
@@ -26,6 +27,11 @@ def _is_current(summary: ExposureSummary, results: ResultsStore) -> bool:
     newest = select_newest_summaries(read_latest_summaries(results, summary.camera), now=now)
     if all(other.exposure != summary.exposure for other in newest):
         return False
+
+    for alert in AlertStore(results.engine).list_firing(summary.camera, now=now):
+        is_acknowledged = alert.problem.orders and not alert.as_shown().problem.orders
+        if is_acknowledged and alert.problem.exposure_id == summary.exposure:
+            return False
 
     stamp = ArrivalStamp.from_info(summary.info)
     if stamp is not None and stamp.is_archival:

@@ -1,12 +1,13 @@
 """An acknowledged order is new only if it differs by more than its error, or if it has been carried out."""
 
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
 from payloads.verdict.verdict import Cause, Evidence, Verdict
 from rapid.alerts.exposures import AlertExposure
 from rapid.alerts.monitor import AlertMonitor
+from rapid.cli.status_advice import word_verdict
 from rapid.reports.handover import make_handover
 from rapid.reports.page import render_handover
 from rapid.stores.alerts.night_state import NightState, NightStateChange
@@ -87,6 +88,14 @@ def test_a_different_order_or_one_after_the_move_is_new_until_it_is_acknowledged
     watch.acknowledge()
     watch.expose(make_defocus(move_um + 1), focus_z_mm=focus_z_mm)
     assert watch.problem.action == ""
+
+
+def test_the_terminal_gives_no_order_that_was_acknowledged(watch, results):
+    for move_um, words in ((61, "The advice at the time was “Move"), (90, "Action: Move")):
+        watch.expose(make_defocus(move_um), focus_z_mm=1.0)
+        summary = watch.summaries[-1].model_copy(update={"gathered_at": datetime.now(UTC)})
+        results.put_summary(summary)
+        assert words in word_verdict(summary.verdict, summary, results)
 
 
 def test_a_further_action_does_not_bring_the_move_back(watch):
