@@ -301,8 +301,7 @@ class Verdict(FrozenModel):
     @property
     def all_advice(self) -> str:
         """The actions for all reported causes, each of them once."""
-        actions = dict.fromkeys([self.advice, *(cause.advice for cause in self.further_causes)])
-        return " ".join(filter(None, actions))
+        return " ".join(action.text for action in self.actions)
 
     @property
     def description(self) -> str:

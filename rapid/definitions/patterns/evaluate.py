@@ -145,7 +145,9 @@ class PatternEvaluator:
         try:
             self._saved_cycles[name] = self.cycle(parse(saved_expression), saved_expression)
         except PatternError as error:
-            raise PatternError(_prefix_saved_pattern_name(name, error.reason), error.text, error.column) from error
+            if self._saved_stack[-1] != name:  # Name only the innermost saved pattern, which has the mistake.
+                raise
+            raise PatternError(f"in the saved pattern {name}: {error.reason}", error.text, error.column) from error
         self._saved_stack.pop()
         return self._saved_cycles[name]
 
@@ -168,11 +170,6 @@ class PatternEvaluator:
                 f"{truncated_name} has {available_phases} in {camera}, not {node.number}", text, node.column
             )
         return (cycle[node.number],)
-
-
-def _prefix_saved_pattern_name(name: str, reason: str) -> str:
-    # Name only the innermost saved pattern, which has the mistake, and not those that refer to it.
-    return reason if reason.startswith("in the saved pattern ") else f"in the saved pattern {name}: {reason}"
 
 
 def _join_cycles(a: Cycle, b: Cycle, join: Callable[[frozenset[int], frozenset[int]], frozenset[int]]) -> Cycle:
