@@ -6,8 +6,9 @@ from datetime import datetime
 from typing import Any, Protocol
 
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.documents import Scalar
 
-Metric = float | int | str | bool | None
+Metric = Scalar
 """A number, text or boolean in a result; None if it could not be measured."""
 
 FAILURE_PREFIX = "failed: "

@@ -14,6 +14,7 @@ from numpy.typing import NDArray
 
 from payloads.measured import Metric
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.sky_position import altitude_at_hour_angle
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 
 MJD_0 = datetime(1858, 11, 17)  # noqa: DTZ001 - times of exposures are TAI, which has no time zone
@@ -128,9 +129,7 @@ def altitude_deg(ra_deg: float, dec_deg: float, *, mjd: float, camera: Camera) -
     -23
     """
     sidereal_deg = 280.4606 + 360.9856474 * (mjd - 51544.5) + camera.longitude_deg
-    hour_angle, dec, latitude = (math.radians(angle) for angle in (sidereal_deg - ra_deg, dec_deg, camera.latitude_deg))
-    sin_altitude = math.sin(latitude) * math.sin(dec) + math.cos(latitude) * math.cos(dec) * math.cos(hour_angle)
-    return math.degrees(math.asin(max(-1.0, min(1.0, sin_altitude))))
+    return altitude_at_hour_angle(sidereal_deg - ra_deg, dec_deg, camera.latitude_deg)
 
 
 def moon_metrics(info: Mapping[str, Any], camera: Camera | None = None) -> dict[str, Metric]:

@@ -21,9 +21,9 @@ from payloads.focus.defocus import (
     focus_offset_um as focus_offset_um,  # re-exported for code that imports it from this module
 )
 from payloads.focus.intended_defocus import HEXAPOD_DEFOCUS_MM, find_camera_defocus_mm, get_sensor_defocus_mm
-from payloads.gaussian import MAD_TO_SIGMA
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.plugin import Metric, PayloadConfig
+from payloads.quality.measure import robust_scatter
 from payloads.quality.sky import SkyBackground, SkyWorkspace, measure_sky
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.models import ExposureInfo
@@ -264,7 +264,7 @@ def donut_metrics(measured: Donuts) -> dict[str, Metric]:
     defocus_um = sign * float(np.median([donut.defocus_um for donut in donuts]))
     metrics |= {
         "donut_diameter_px": float(np.median(diameters)),
-        "donut_diameter_scatter_px": MAD_TO_SIGMA * float(np.median(np.abs(diameters - np.median(diameters)))),
+        "donut_diameter_scatter_px": robust_scatter(diameters),
         "donut_inner_diameter_px": float(np.median(inner)) if inner else None,
         "donut_e1": float(np.median([donut.annulus.e1 for donut in donuts])),
         "donut_e2": float(np.median([donut.annulus.e2 for donut in donuts])),

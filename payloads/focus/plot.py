@@ -1,6 +1,7 @@
 """Plot a focus sweep."""
 
 import numpy as np
+from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from numpy.typing import ArrayLike
 
@@ -40,7 +41,6 @@ def plot_focus_sweep(
     # Figure without pyplot has no global state, so it is safe in any thread.
     figure = Figure(figsize=(8.0, 5.0), dpi=150, facecolor=BACKGROUND_COLOUR, layout="constrained")
     axes = figure.add_subplot()
-    axes.set_facecolor(BACKGROUND_COLOUR)
     is_finite = np.isfinite(z) & np.isfinite(fwhm)
     low, high = float(z[is_finite].min()), float(z[is_finite].max())
     margin = 0.06 * (high - low)
@@ -80,9 +80,15 @@ def plot_focus_sweep(
         result += "     NOT BRACKETED"
     axes.set_title(title, color=FOREGROUND_COLOUR, loc="left", fontsize=11, pad=26)
     axes.text(0.0, 1.02, result, transform=axes.transAxes, color=RESULT_COLOUR, fontsize=12, weight="bold", va="bottom")
+    style_axes(axes)
+    return encode_figure(figure)
+
+
+def style_axes(axes: Axes) -> None:
+    """Give axes the colours of the display, and a frame only on the left and at the bottom."""
+    axes.set_facecolor(BACKGROUND_COLOUR)
     axes.tick_params(colors=FOREGROUND_COLOUR)
     axes.grid(color=MUTED_COLOUR, alpha=0.25, lw=0.8)
     for side, spine in axes.spines.items():
         spine.set_visible(side in {"left", "bottom"})
         spine.set_color(MUTED_COLOUR)
-    return encode_figure(figure)

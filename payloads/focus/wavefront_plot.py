@@ -18,6 +18,7 @@ from payloads.focus.plot import (
     MUTED_COLOUR,
     POINT_COLOUR,
     RESULT_COLOUR,
+    style_axes,
 )
 from rapid.base.text.plurals import pluralize
 
@@ -34,15 +35,6 @@ def _make_figure(width: float, height: float) -> Figure:
 
 def _to_png(figure: Figure) -> bytes:
     return encode_figure(figure, pil_kwargs={"compress_level": 2})
-
-
-def _style_axes(axes: Any) -> None:
-    axes.set_facecolor(BACKGROUND_COLOUR)
-    axes.tick_params(colors=FOREGROUND_COLOUR)
-    axes.grid(color=MUTED_COLOUR, alpha=0.25, lw=0.8)
-    for side, spine in axes.spines.items():
-        spine.set_visible(side in {"left", "bottom"})
-        spine.set_color(MUTED_COLOUR)
 
 
 def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
@@ -72,8 +64,8 @@ def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
         width_ratios=(1.7, 1.0),
         gridspec_kw={"left": 0.06, "right": 0.98, "bottom": 0.07, "top": 0.9, "wspace": 0.17},
     )
-    _style_axes(zernike_axes)
-    _style_axes(map_axes)
+    style_axes(zernike_axes)
+    style_axes(map_axes)
     has_few_sites = len(report.sites) <= len(SITE_COLOURS)
     for index, site in enumerate(report.sites):
         shift = (index - (len(report.sites) - 1) / 2) * (0.6 / max(len(report.sites), 1))

@@ -18,6 +18,7 @@ from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.stores import DataStores, whoami
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.identifier_parsing import find_detector
+from rapid.definitions.exposure.times import date_to_day_obs
 from rapid.definitions.metrics import describe
 from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.errors import ConfigurationError
@@ -50,7 +51,7 @@ def parse_day_or_age(text: str, option: str) -> int:
             raise ValueError
     except (ValueError, OverflowError) as error:
         raise ConfigurationError(option, f"{text!r} is not a day: give 20261120, 2026-11-20, 30d, 6m or 1y") from error
-    return day.year * 10_000 + day.month * 100 + day.day
+    return date_to_day_obs(day)
 
 
 def parse_detector(camera: Camera, text: str) -> int:

@@ -31,7 +31,7 @@ from rapid.errors import PayloadRetryError
 from rapid.gather.additions import add_product, add_to_published
 from rapid.gather.warm_process import WarmProcess
 from rapid.stores.products.store import ProductsStore
-from rapid.stores.results.models import DetectorState, ExposureSummary
+from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 log = structlog.get_logger()
@@ -44,7 +44,6 @@ STOP_POLL_INTERVAL_S = 0.1
 """Interval at which a running fit checks for a stop request from another thread."""
 WAVEFRONT_METRIC = "n_wavefronts_median"
 """A metric that identifies the summaries of a wavefront pipeline."""
-PENDING_STATES = frozenset({DetectorState.QUEUED, DetectorState.RUNNING})
 
 
 def expects_wavefronts(camera: str) -> bool:
@@ -117,9 +116,7 @@ class WavefrontStep:
         Does nothing for other summaries, or while one side of focus or the fits of some detectors are missing; a later
         summary then gets the wavefront.
         """
-        if WAVEFRONT_METRIC not in summary.metrics or any(
-            status.state in PENDING_STATES for status in summary.detectors.values()
-        ):
+        if WAVEFRONT_METRIC not in summary.metrics or summary.is_in_progress:
             return
         partner = _find_partner(summary, results)
         sites = _find_sites(summary, partner, results)

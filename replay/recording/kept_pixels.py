@@ -33,8 +33,7 @@ def encode_rice(structure: FitsStructure, data: bytes, detector: Detector) -> by
     primary: dict[str, CardValue] = {
         key: value
         for key, value in structure.primary.items()
-        if key not in {"SIMPLE", "BITPIX", "NAXIS", "EXTEND", "COMMENT", "HISTORY", ""}
-        and isinstance(value, str | int | float | bool | None)
+        if key not in {"SIMPLE", "BITPIX", "NAXIS", "EXTEND", "COMMENT", "HISTORY", ""} and isinstance(value, CardValue)
     }
     readout = read_readout(HeaderValues(structure.images[0].header))
     return raw_bytes(primary, _to_standard_layout(segments, detector), detector, readout=readout)

@@ -17,6 +17,7 @@ from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import RequestState
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.fits_cards import CardValue
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.naming import raw_key
 from rapid.definitions.exposure.times import as_utc
@@ -386,8 +387,8 @@ def _diff_documents(old: Mapping[str, Any], new: Mapping[str, Any]) -> dict[str,
     return patch
 
 
-def _select_scalar_values(header: Mapping[str, Any]) -> dict[str, str | int | float | bool | None]:
-    return {key: value for key, value in header.items() if isinstance(value, str | int | float | bool | None)}
+def _select_scalar_values(header: Mapping[str, Any]) -> dict[str, CardValue]:
+    return {key: value for key, value in header.items() if isinstance(value, CardValue)}
 
 
 def read_stored_arrivals(url: str, *, camera: Camera, day_obs: int) -> CollectedNight:

@@ -250,7 +250,7 @@ def _add_extended_sources(
         image,
         (rng.uniform(0, detector.width, n) + shift_x) % detector.width,
         (rng.uniform(0, detector.height, n) + shift_y) % detector.height,
-        effective_time_s * 10 ** (0.4 * (ZERO_POINT - magnitude)),
+        _convert_to_flux_e(magnitude, effective_time_s),
         psf=psf / np.float32(1e6),
         pixel_scale_arcsec=camera.plate_scale_arcsec_per_mm * detector.pixel_mm,
         rng=rng,
@@ -258,7 +258,7 @@ def _add_extended_sources(
     if n := scene.bright_stars_per_detector:
         x, y = rng.uniform(0, detector.width, n), rng.uniform(0, detector.height, n)
         magnitude = extended_sources.draw_magnitudes(rng, n, extended_sources.BRIGHT_STAR_MAGNITUDES, slope=0.25)
-        flux = effective_time_s * 10 ** (0.4 * (ZERO_POINT - magnitude))
+        flux = _convert_to_flux_e(magnitude, effective_time_s)
         draw_stars(image, x, y, flux)
         extended_sources.add_aureoles(
             image, x, y, flux, pixel_scale_arcsec=camera.plate_scale_arcsec_per_mm * detector.pixel_mm
@@ -278,7 +278,7 @@ def _add_sources(
         effective_time_s *= exposure.scene.flux_factor
     if exposure.as_built is not None:
         effective_time_s *= 10 ** (0.4 * (exposure.as_built.zero_point_mag - ZERO_POINT))
-    flux = effective_time_s * 10 ** (0.4 * (ZERO_POINT - magnitude))
+    flux = _convert_to_flux_e(magnitude, effective_time_s)
     fwhm, e1, e2 = compute_psf(exposure, detector, camera)
     fwhm_px = max(fwhm / pixel_arcsec, 1.2)
     if exposure.standard_star:
@@ -582,3 +582,7 @@ class Renderer:
         for first_pixel in range(0, flat.shape[1], CROSSTALK_CHUNK_PX):
             chunk = flat[:, first_pixel : first_pixel + CROSSTALK_CHUNK_PX]
             chunk += matrix @ (chunk - levels[:, None])
+
+
+def _convert_to_flux_e(magnitude: NDArray[np.float64], effective_time_s: float) -> NDArray[np.float64]:
+    return effective_time_s * 10 ** (0.4 * (ZERO_POINT - magnitude))

@@ -66,9 +66,7 @@ class CampaignExposure:
     @property
     def variables(self) -> dict[str, Scalar]:
         """The values that a ``where`` expression can use."""
-        header_values = {
-            name: value for name, value in self.info.items() if isinstance(value, float | int | str | bool | None)
-        }
+        header_values = {name: value for name, value in self.info.items() if isinstance(value, Scalar)}
         identity = {
             "exposure": self.exposure_id,
             "day_obs": self.day_obs,

@@ -23,6 +23,7 @@ from rapid.definitions.camera.purposes import PurposeRule
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.rig import Rig
 from rapid.definitions.camera.sections import AmpSections
+from rapid.definitions.exposure.times import date_to_day_obs
 from rapid.documents import FrozenModel
 
 __all__ = ["Amp", "Box", "Camera", "Detector", "DetectorPurpose"]
@@ -289,8 +290,7 @@ class Camera(FrozenModel):
 
     def day_obs_at(self, utc: datetime) -> int:
         """Return the observing day of a moment in UTC, as YYYYMMDD."""
-        day = (utc - self.night_turn).date()
-        return day.year * 10_000 + day.month * 100 + day.day
+        return date_to_day_obs((utc - self.night_turn).date())
 
     def detector(self, detector_id: int, *, physical_type: str | None = None) -> Detector | None:
         """Return a detector by number. If its CCD type can vary, ``physical_type`` selects the variant."""

@@ -16,12 +16,10 @@ from payloads.verdict.verdict import Verdict
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.display.live.exposure_state import LiveBatch
-from rapid.stores.results.models import DetectorState, DetectorStatus
+from rapid.stores.results.models import UNSETTLED, DetectorState, DetectorStatus
 
 CCD_GROWTH_FACTOR_FOR_UPDATE = 2
 """The verdict is recomputed when the number of finished CCDs has grown by this factor: eight times for 189 CCDs."""
-
-PENDING_STATES = frozenset({DetectorState.WAITING, DetectorState.QUEUED, DetectorState.RUNNING})
 
 
 @dataclass
@@ -59,7 +57,7 @@ def make_provisional_verdict(batch: LiveBatch, camera: Camera, requirements: Req
         return None  # The pipeline does not detect stars.
     statuses = {
         detector_id: DetectorStatus(
-            state=DetectorState.QUEUED if detector_status.state in PENDING_STATES else detector_status.state
+            state=DetectorState.QUEUED if detector_status.state in UNSETTLED else detector_status.state
         )
         for detector_id, detector_status in batch.detector_statuses.items()
     }

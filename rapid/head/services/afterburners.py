@@ -12,7 +12,7 @@ night, and because cancelling it must also cancel its afterburners.
 import asyncio
 import math
 import time
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 
 import structlog
 
@@ -26,7 +26,7 @@ from rapid.head.services.protocol import LeaderContext, LeaderService
 from rapid.head.services.run_plans import RunInfo, RunLookup
 from rapid.stores.exclusions.decide import merge_config
 from rapid.stores.results.missing_afterburner import MissingAfterburnerQuery
-from rapid.stores.results.models import DetectorResult, DetectorState, ExposureSummary
+from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, DetectorStatus, ExposureSummary
 
 log = structlog.get_logger()
 
@@ -36,7 +36,6 @@ N_NIGHTS_CHECKED = 2
 MAX_BATCHES_IN_FLIGHT = 20
 """Maximum number of batches of campaigns and requests in the job queue. A campaign itself has the same limit."""
 
-PENDING_STATES = frozenset({DetectorState.WAITING, DetectorState.QUEUED, DetectorState.RUNNING})
 """States of detectors that may soon have a result, after which the summary is updated."""
 
 PARTIAL_SUMMARY_TIMEOUT_S = 120.0
@@ -193,7 +192,7 @@ class AfterburnerScheduler(LeaderService):
         """Stop tracking batches that are no longer in Redis, or that ended during an outage."""
         for key in list(self._in_flight) if self._waiting_batches else []:
             state = await self._job_queue.state(self._make_afterburner_key(key))
-            if state is None or not any(status.state in PENDING_STATES for status in state.detectors.values()):
+            if state is None or not _has_unsettled(state.detectors):
                 self._in_flight.discard(key)
 
     def _get_afterburner(self, key: BatchKey) -> Pipeline:
@@ -222,7 +221,7 @@ class AfterburnerScheduler(LeaderService):
         if summary is None:
             self._partial_since_s.pop(key, None)
             return
-        if not accept_partial and any(status.state in PENDING_STATES for status in summary.detectors.values()):
+        if not accept_partial and _has_unsettled(summary.detectors):
             # The summary will be updated. Wait for that, so that the afterburner runs once on all results.
             self._partial_since_s.setdefault(key, time.monotonic())
             return
@@ -268,9 +267,7 @@ class AfterburnerScheduler(LeaderService):
                 n_queued = await self._batches.redo(key, to_rerun)
                 if not isinstance(n_queued, RedoSkipped) and n_queued:
                     log.info("afterburner enqueued again", exposure_id=key.exposure_id, n_queued=n_queued)
-            if run_info is not None and (
-                to_rerun or any(status.state in PENDING_STATES for status in state.detectors.values())
-            ):
+            if run_info is not None and (to_rerun or _has_unsettled(state.detectors)):
                 self._in_flight.add(base_key)
             raws = {detector: uri for detector, uri in raws.items() if detector not in state.expected}
             if not raws:
@@ -314,3 +311,7 @@ class AfterburnerScheduler(LeaderService):
 def _cancellation_reason(run: str) -> str:
     # The text is stored in Redis and compared by heads of other versions, so it must not change.
     return f"{run} was called off"
+
+
+def _has_unsettled(statuses: Mapping[int, DetectorStatus]) -> bool:
+    return any(status.state in UNSETTLED for status in statuses.values())
