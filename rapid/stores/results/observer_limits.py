@@ -10,6 +10,7 @@ import sqlalchemy as sa
 from pydantic import Field
 
 from payloads.verdict.requirements import LimitedQuantity, Requirement, Requirements, load_requirements
+from rapid.base.text.people import name_person
 from rapid.documents import FrozenModel
 from rapid.stores.exclusions.bad_exposures import SoftDeleteStore
 from rapid.stores.exclusions.models import EndedAlreadyError
@@ -82,7 +83,9 @@ class ObserverLimitStore(SoftDeleteStore):
     ) -> Requirements:
         """Return all requirements for a night: the packaged ones, the site's, the observers', and ``trial``."""
         accepted = [
-            make_requirement(camera, limit.requirement, limit.value, source=f"{limit.author}, since {limit.day_obs}")
+            make_requirement(
+                camera, limit.requirement, limit.value, source=f"{name_person(limit.author)}, since {limit.day_obs}"
+            )
             for limit in self.list_in_force(camera, day_obs)
         ]
         loaded, added = load_requirements(site_file), (*accepted, *trial)

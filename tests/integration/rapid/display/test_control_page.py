@@ -390,7 +390,7 @@ def test_several_detectors_or_one_amplifier_are_excluded(open_control, exclusion
     expect(page.locator("#off tbody tr")).to_have_count(2)
     assert {item.name for item in exclusions.history(stage.camera.name)} == {"R22_S00", "R22_S01", "R22_S22/C05"}
     centre(page, stage, "R22_S22")
-    expect(page.locator(".tip")).to_contain_text("amplifier C05 excluded: dead (ann (token))")
+    expect(page.locator(".tip")).to_contain_text("amplifier C05 excluded: dead (ann)")
 
 
 def test_an_exclusion_by_another_user_appears_without_a_reload(open_control, url):

@@ -5,6 +5,7 @@ import { el, getJSON } from "../shared/dom.js";
 import { find } from "../shared/find.js";
 import { day, number } from "../shared/format.js";
 import { startLive } from "../shared/live.js";
+import { namePerson } from "../shared/people.js";
 import { formatMinute } from "../shared/simulated_clock.js";
 import { askForChange } from "../widgets/change_dialog.js";
 
@@ -32,7 +33,7 @@ const formatFwhm = (fwhm, unit) => (fwhm === null ? "—" : `${number(fwhm, 2)}$
 /** @param {?number} mag */
 const formatDimming = (mag) => (mag === null ? "—" : `${number(mag, 2)} mag`);
 /** @type {(name: string, time: string) => string} */
-const formatAuthor = (name, time) => `${name}, ${formatMinute(Date.parse(time))} UTC`;
+const formatAuthor = (name, time) => `${namePerson(name)}, ${formatMinute(Date.parse(time))} UTC`;
 
 /**
  * @param {string} selector

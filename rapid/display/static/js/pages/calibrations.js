@@ -11,6 +11,7 @@ import { showTrend, startTrends } from "../widgets/trends.js";
 import { SIGNS, VerdictPlane, wordOf } from "../widgets/verdictplane.js";
 import { showCalibPicture } from "../widgets/calib_picture.js";
 import { testTitle } from "../shared/titles.js";
+import { namePerson } from "../shared/people.js";
 import { formatMinute } from "../shared/simulated_clock.js";
 
 const data = boot();
@@ -246,7 +247,7 @@ async function loadLeftOut() {
   $("#left-out").hidden = !lines.length;
   $("#left-out").replaceChildren(
     el("thead", {}, el("tr", {}, ["Type", "Exposure or rule", "Reason", "Author", "Since (UTC)", ""].map((text) => (text ? el("th", { scope: "col" }, text) : el("td"))))),
-    el("tbody", {}, lines.length ? lines.map(([what, which, one]) => el("tr", {}, el("td", {}, what), el("td", {}, which), el("td", { class: "wrap" }, one.reason), el("td", {}, one.author), el("td", {}, one.created_at ? shownTime(one.created_at) : DASH),
+    el("tbody", {}, lines.length ? lines.map(([what, which, one]) => el("tr", {}, el("td", {}, what), el("td", {}, which), el("td", { class: "wrap" }, one.reason), el("td", {}, namePerson(one.author)), el("td", {}, one.created_at ? shownTime(one.created_at) : DASH),
       el("td", {}, what === "exposure" ? el("button", { type: "button", "aria-label": `Calibs built from ${one.exposure}`, onclick: () => orComplain($("#out-error"), async () => tellAffected(await getJSON(`/api/exposures/${one.exposure}/affected`), { exposure: one.exposure })) }, "Used by…") : null,
         el("button", { type: "button", "aria-label": `End ${what} ${one.id}`, onclick: async () => {
         const reason = await ask(what === "rule" ? "End this rule?" : "Allow this exposure in calib builds again?");

@@ -15,7 +15,7 @@ export function entryOf(entry, { withExposure = true } = {}) {
   const where = entry.exposure_id ? el("a", { href: `/exposure/${entry.exposure_id}` }, /\D/.test(entry.short_name ?? "") ? entry.short_name : `seq ${seq(entry.seq_num)}`) : el("span", {}, "the night");
   const gone = entry.retracted_at !== null;
   const error = el("p", { class: "error", role: "alert", hidden: true });
-  const back = el("button", { type: "button", class: "plain push", "aria-label": `Retract the entry of ${entry.author}`, onclick: async () => {
+  const back = el("button", { type: "button", class: "plain push", "aria-label": `Retract the entry of ${namePerson(entry.author)}`, onclick: async () => {
     try {
       await change("DELETE", `/api/log/${entry.id}`);
     } catch (problem) {

@@ -4,6 +4,7 @@ import { change } from "../shared/access.js";
 import { el, getJSON, setText } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
 import { gently } from "../shared/live.js";
+import { namePerson } from "../shared/people.js";
 import { isPercent } from "../shared/percent.js";
 import { sizeUnit } from "../shared/sizes.js";
 import { pluralize } from "../shared/titles.js";
@@ -137,7 +138,7 @@ export class LimitBar {
       el(
         "p",
         {},
-        `Limit of ${author}: ${this.describe({ requirement, limit })}`,
+        `Limit of ${namePerson(author)}: ${this.describe({ requirement, limit })}`,
         button("Remove", () => this.send("DELETE", `${this.url}/${id}`)),
       ),
     );

@@ -1,6 +1,7 @@
 // A focal plane for drawing patterns, with selected, excluded and chosen detectors.
 
 import { el, hideTip } from "../shared/dom.js";
+import { namePerson } from "../shared/people.js";
 import { FocalPlane, hatch } from "./focalplane.js";
 
 export class PaintPlane extends FocalPlane {
@@ -134,9 +135,9 @@ export class PaintPlane extends FocalPlane {
   card(place) {
     const off = this.off.get(place.id);
     const lines = [el("div", {}, el("b", {}, place.name), ` ${place.id} `, el("span", { class: "dim" }, `${place.physical_type} ${place.purpose.toLowerCase()}`))];
-    if (off) lines.push(el("div", { class: "state", "data-state": "excluded" }, "excluded"), el("div", {}, `${off.reason} (${off.author})`));
+    if (off) lines.push(el("div", { class: "state", "data-state": "excluded" }, "excluded"), el("div", {}, `${off.reason} (${namePerson(off.author)})`));
     else lines.push(el("div", {}, this.selected.has(place.id) ? "● in the pattern" : "○ not in the pattern"));
-    for (const one of this.ampsOff.get(place.id) ?? []) lines.push(el("div", {}, `amplifier ${one.amp} excluded: ${one.reason} (${one.author})`));
+    for (const one of this.ampsOff.get(place.id) ?? []) lines.push(el("div", {}, `amplifier ${one.amp} excluded: ${one.reason} (${namePerson(one.author)})`));
     return lines;
   }
 
