@@ -18,14 +18,16 @@ def note_carried_out(order: Order, exposures: Iterable[AlertExposure], focuser_u
     Only orders that concern the focus leave a trace in the headers. Any other is done once its fault has gone.
     """
     carried_out_in = 0
+    last_sign = 0
     pending: tuple[Action, AlertExposure] | None = None
     for exposure in exposures:
         if pending and _is_carried_out(*pending, exposure, focuser_unit_mm):
-            carried_out_in = exposure.exposure_id
+            last_sign = exposure.exposure_id
             pending = None
         for action in exposure.actions:
             if action.code == order.code:
                 pending = action, exposure
+                carried_out_in = last_sign  # A sign after the newest order is about that order, not an earlier one.
     return order.model_copy(update={"carried_out_in": carried_out_in})
 
 

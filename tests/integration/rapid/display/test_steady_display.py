@@ -49,6 +49,16 @@ def test_an_alert_moves_no_button_and_has_the_words_of_the_banner(open_page, sta
         assert button.bounding_box()["y"] == top
 
 
+def test_the_button_of_a_cause_does_not_move_the_others(open_page, url):
+    add_button = """(node) => {
+      const top = () => document.querySelector("#verdict-details").getBoundingClientRect().top;
+      const before = top();
+      node.innerHTML = "<button>Copy correction</button>";
+      return top() - before;
+    }"""
+    assert open_page(url).locator("#verdict-actions").evaluate(add_button) == 0
+
+
 def test_the_banner_gives_no_order_that_was_acknowledged(open_page, stage, url):
     def defocus(seq_num, move_um):
         verdict = make_defocus(move_um)
@@ -70,6 +80,10 @@ def test_the_banner_gives_no_order_that_was_acknowledged(open_page, stage, url):
     repeated = defocus(14, 61)  # The alert follows a moment later, or not at all if the exposure is Usable.
     expect(notes).to_contain_text("Already acknowledged: “Move the camera hexapod by +61 µm.”")
     raise_alerts(stage, repeated)
+    expect(advice).to_be_empty()
+
+    raise_alerts(stage, repeated.as_history().model_copy(update={"is_recovering": True}))  # It is ahead of the page.
+    expect(page.locator("#alerts")).to_contain_text("Recovering")
     expect(advice).to_be_empty()
 
     after_move = repeated.orders[0].model_copy(update={"carried_out_in": FIRST + 14})

@@ -26,9 +26,13 @@ export function learnAlerts(alerts) {
  * @param {Alert} alert
  */
 function isAcknowledged(action, row, { acknowledged_orders: orders, trouble }) {
+  const isOnSameAmplifiers = action.names.length > 0 && action.names.every((name) => trouble.components.includes(name));
+  if (isOnSameAmplifiers) return orders.length > 0;
+
   const order = orders.find(({ code }) => code === action.code);
-  if (!order || trouble.is_recovering) return false;
+  if (!order) return false;
   if (trouble.exposure_id === row.exposure_id) return !trouble.orders.some(({ code }) => code === action.code);
+  if (trouble.is_recovering) return false;
 
   // The alert follows a verdict a moment later, and not at all if its rule is not met.
   const difference = Math.abs((action.value ?? 0) - (order.value ?? 0));

@@ -18,6 +18,7 @@ import { formatMinute, toNightTime } from "./simulated_clock.js";
  * @property {string} text
  * @property {string} action
  * @property {Action[]} orders
+ * @property {string[]} components
  * @property {string} title
  * @property {number | null} exposure_id
  * @property {number[]} exposures

@@ -4,7 +4,7 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from payloads.verdict.verdict import Cause, Evidence, Verdict
+from payloads.verdict.verdict import Cause, Evidence, NotMeasured, Verdict
 from rapid.alerts.exposures import AlertExposure
 from rapid.alerts.monitor import AlertMonitor
 from rapid.cli.status_advice import word_verdict
@@ -96,6 +96,12 @@ def test_the_terminal_gives_no_order_that_was_acknowledged(watch, results):
         summary = watch.summaries[-1].model_copy(update={"gathered_at": datetime.now(UTC)})
         results.put_summary(summary)
         assert words in word_verdict(summary.verdict, summary, results)
+
+
+def test_an_order_does_not_return_while_the_exposure_after_its_move_is_processed(watch):
+    pending = NotMeasured(code="pending_detectors", what="Remaining CCDs", why="they have no result yet")
+    watch.expose(Verdict(judgement="good", not_measured=(pending,)), focus_z_mm=1.06)
+    assert watch.problem.action == ""
 
 
 def test_a_further_action_does_not_bring_the_move_back(watch):
