@@ -137,7 +137,7 @@ def test_missing_stars_count_only_when_enough_ccds_are_ready(results, n_ready, j
 
 @pytest.mark.parametrize(
     ("level_e", "test", "advice"),
-    [(1.0, "LEVEL", "unlit"), (1e5, "SATURATED", "saturated"), (2e4, "NOISE", "failed")],
+    [(1.0, "LEVEL", "unlit"), (1e5, "SATURATED", "saturated"), (2e4, "NOISE", "electronics")],
 )
 def test_a_flat_with_the_wrong_light_is_no_fault_of_its_amps(results, level_e, test, advice):
     rows = {
