@@ -9,19 +9,16 @@ from typing import Any
 import sqlalchemy as sa
 from pydantic import Field
 
-from payloads.verdict.requirements import (
-    OBSERVERS_REASON,
-    LimitedQuantity,
-    Requirement,
-    Requirements,
-    load_requirements,
-)
+from payloads.verdict.requirements import LimitedQuantity, Requirement, Requirements, load_requirements
+from rapid.base.text.people import name_person
 from rapid.documents import FrozenModel
 from rapid.stores.exclusions.bad_exposures import SoftDeleteStore
 from rapid.stores.exclusions.models import EndedAlreadyError
 from rapid.stores.results.due_schema import mark_nights_from
 from rapid.stores.results.schema import observer_limit
 from rapid.stores.results.sql import row_to_fields
+
+OBSERVERS_REASON = "An observer has set this limit on the Night page."
 
 _COLUMNS = observer_limit.c
 
@@ -86,7 +83,9 @@ class ObserverLimitStore(SoftDeleteStore):
     ) -> Requirements:
         """Return all requirements for a night: the packaged ones, the site's, the observers', and ``trial``."""
         accepted = [
-            make_requirement(camera, limit.requirement, limit.value, source=f"{limit.author}, since {limit.day_obs}")
+            make_requirement(
+                camera, limit.requirement, limit.value, source=f"{name_person(limit.author)}, since {limit.day_obs}"
+            )
             for limit in self.list_in_force(camera, day_obs)
         ]
         loaded, added = load_requirements(site_file), (*accepted, *trial)

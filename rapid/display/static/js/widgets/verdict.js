@@ -1,6 +1,6 @@
 // The verdict on an exposure: word, reason and advice. A click shows the evidence.
 
-import { isOutdated } from "../shared/advice.js";
+import { isOutdated, listAcknowledged } from "../shared/advice.js";
 import { $, el, elsewhere, getJSON, setText } from "../shared/dom.js";
 import { markOf, number } from "../shared/format.js";
 import { isPercent, shownValue } from "../shared/percent.js";
@@ -27,7 +27,7 @@ function showWord(node, { word, grade, qualifier }) {
 /** The headline for an exposure that was the last one for too long. */
 export function insteadOf(said, row, { mark, word }) {
   const reason = `The last exposure, ${row.short_name}, ${JUDGED.has(said.mark) ? "was" : "is"} ${said.word.toLowerCase()}.`;
-  const advice = mark === "late" ? "If the camera is exposing, find out why its files do not arrive." : "";
+  const advice = mark === "late" ? "Check whether the camera is exposing; if so, find out why its files do not arrive." : "";
   return { ...said, mark, word, grade: word, qualifier: "", reason, advice, so_far: null, also: [], unchecked: [], missing: [] };
 }
 
@@ -113,7 +113,7 @@ export function evidence({ headline, verdict, explanations }, { row = null, isFo
     ...section("Not measured", verdict.not_measured, table(verdict.not_measured.map((one) => [one.what, one.why]))),
   ];
   const meaningOf = (cause) => meaning.get(cause.kind === "site_limit" ? cause.variant : cause.kind);
-  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaningOf(cause)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaningOf(cause), isOutdated(row)));
+  const causes = (isMinor) => verdict.causes.filter((cause) => Boolean(meaningOf(cause)?.is_minor) === isMinor).map((cause) => causeOf(cause, meaningOf(cause), isOutdated(row) || listAcknowledged(row).includes(cause.advice)));
   const [reported, minor] = [causes(false), causes(true)];
   return [
     ...reported,

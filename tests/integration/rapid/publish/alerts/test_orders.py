@@ -1,12 +1,13 @@
 """An acknowledged order is new only if it differs by more than its error, or if it has been carried out."""
 
-from datetime import timedelta
+from datetime import UTC, datetime, timedelta
 
 import pytest
 
-from payloads.verdict.verdict import Cause, Evidence, Verdict
+from payloads.verdict.verdict import Cause, Evidence, NotMeasured, Verdict
 from rapid.alerts.exposures import AlertExposure
 from rapid.alerts.monitor import AlertMonitor
+from rapid.cli.status_advice import word_verdict
 from rapid.reports.handover import make_handover
 from rapid.reports.page import render_handover
 from rapid.stores.alerts.night_state import NightState, NightStateChange
@@ -89,10 +90,33 @@ def test_a_different_order_or_one_after_the_move_is_new_until_it_is_acknowledged
     assert watch.problem.action == ""
 
 
+def test_the_terminal_gives_no_order_that_was_acknowledged(watch, results):
+    for move_um, words in ((61, "The advice at the time was “Move"), (90, "Action: Move")):
+        watch.expose(make_defocus(move_um), focus_z_mm=1.0)
+        summary = watch.summaries[-1].model_copy(update={"gathered_at": datetime.now(UTC)})
+        results.put_summary(summary)
+        assert words in word_verdict(summary.verdict, summary, results)
+
+
+def test_an_order_does_not_return_while_the_exposure_after_its_move_is_processed(watch):
+    pending = NotMeasured(code="pending_detectors", what="Remaining CCDs", why="they have no result yet")
+    watch.expose(Verdict(judgement="good", not_measured=(pending,)), focus_z_mm=1.06)
+    assert watch.problem.action == ""
+
+
 def test_a_further_action_does_not_bring_the_move_back(watch):
     dome = Cause(kind="dark_part", variant="edge", text="Shadow", advice="Check.", evidence=[{"what": "", "value": 1}])
     watch.expose(make_defocus(61, dome), focus_z_mm=1.0)
     assert watch.problem.text.endswith("was “Move the camera hexapod by +61 µm.” Action: Check.")
+
+
+@pytest.mark.parametrize(("focus_z_mm", "is_new"), [(None, True), (1.0, False)], ids=["no header", "not moved"])
+def test_a_fault_that_returns_while_its_alert_recovers_has_a_new_order(watch, focus_z_mm, is_new):
+    watch.expose(Verdict(judgement="good"), focus_z_mm=focus_z_mm)
+    assert watch.problem.is_recovering
+
+    watch.expose(make_defocus(61), focus_z_mm=focus_z_mm)
+    assert bool(watch.problem.action) is is_new
 
 
 def test_ending_the_night_keeps_an_unsolved_problem_in_the_handover(watch):
