@@ -23,7 +23,6 @@ from payloads.focus.defocus import (
 from payloads.focus.intended_defocus import HEXAPOD_DEFOCUS_MM, find_camera_defocus_mm, get_sensor_defocus_mm
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.plugin import Metric, PayloadConfig
-from payloads.quality.measure import robust_scatter
 from payloads.quality.sky import SkyBackground, SkyWorkspace, measure_sky
 from payloads.quantiles import robust_scatter
 from rapid.definitions.camera.models import Camera, Detector
