@@ -29,6 +29,7 @@ AUTHOR = "butler"
 """The author of the changes that follow the repository."""
 
 NO_LONGER_CERTIFIED = "the Butler repository no longer selects it"
+"""The stored mark of a calib that only this import has withdrawn, and may certify again. It must not be reworded."""
 
 LOOKAHEAD = timedelta(hours=6)
 """Time before its validity at which a calib is imported. The files of a focal plane take long to copy."""

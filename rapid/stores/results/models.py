@@ -201,7 +201,7 @@ SETTLED = frozenset(DetectorState) - UNSETTLED
 
 
 NOT_REDONE = "could not be processed again"
-"""How the reason of a finished detector begins if it keeps an earlier result. Stored summaries are searched for it."""
+"""How the reason of a finished detector begins if it keeps an earlier result."""
 
 
 class DetectorStatus(Model):
