@@ -62,7 +62,8 @@ MIB = 2**20
 MAX_EXCESS = 1.25
 """Factor by which a store may exceed the plan."""
 MIN_VISITS = 5
-MIN_EXPOSURES_FOR_GROWTH = 50
+MIN_EXPOSURES_FOR_GROWTH = 90
+"""Number of exposures whose last two fifths come after the display has filled its cache of 48."""
 MAX_GROWTH, MAX_GROWTH_MB = 1.1, 15.0
 """Tolerated growth of memory. Allocators and caches change it by a few per cent."""
 
