@@ -6,12 +6,13 @@ import shutil
 import subprocess
 from collections import Counter
 from collections.abc import Iterable
-from contextlib import ExitStack, chdir, closing
+from contextlib import ExitStack, chdir, closing, suppress
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from statistics import median
 
+import psutil
 import redis
 import yaml
 from kubernetes.utils import parse_quantity
@@ -102,8 +103,9 @@ def play_night(folder: Path, url: str, recording: Recording, exposures: Iterable
     def sample() -> None:
         cpu_s, memory_mb = Counter(PostgreSQL=read_server_cpu_s(url)), Counter[str]()
         for label, process in list_processes(supervisor):
-            cpu_s[label.split()[0]] += sum(process.cpu_times()[:4])
-            memory_mb[label.split()[0]] += process.memory_info().rss / 1e6
+            with suppress(psutil.NoSuchProcess):
+                cpu_s[label.split()[0]] += sum(process.cpu_times()[:4])
+                memory_mb[label.split()[0]] += process.memory_info().rss / 1e6
         night.cpu_s.append(cpu_s)
         night.memory_mb.append(memory_mb)
         night.sizes.append(measure_bytes(results.engine, Path(settings.products)))

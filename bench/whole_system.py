@@ -6,7 +6,7 @@ import sys
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import chdir, closing, contextmanager
+from contextlib import chdir, closing, contextmanager, suppress
 from dataclasses import dataclass
 from pathlib import Path
 from threading import Event as ThreadEvent
@@ -79,8 +79,11 @@ def list_processes(supervisor: Supervisor) -> Iterator[tuple[str, psutil.Process
         role = name.rstrip("0123456789-.")
         yield role, root
         for process in root.children(recursive=True):
-            command = process.cmdline()
-            module = command[command.index("-m") + 1].rsplit(".", 1)[-1] if "-m" in command[:-1] else process.name()
+            try:
+                command, program = process.cmdline(), process.name()
+            except psutil.NoSuchProcess:  # It has ended meanwhile.
+                continue
+            module = command[command.index("-m") + 1].rsplit(".", 1)[-1] if "-m" in command[:-1] else program
             yield f"{role} {module}", process
 
 
@@ -88,8 +91,9 @@ def measure_cpu_s(supervisor: Supervisor) -> Counter[str]:
     """Return the CPU time of the roles so far, by the labels of `list_processes`."""
     cpu_s: Counter[str] = Counter()
     for label, process in list_processes(supervisor):
-        times = process.cpu_times()
-        cpu_s[label] += times.user + times.system
+        with suppress(psutil.NoSuchProcess):
+            times = process.cpu_times()
+            cpu_s[label] += times.user + times.system
     return cpu_s
 
 
