@@ -137,14 +137,18 @@ def check_memory(night: PlayedNight, first_visit: int) -> Iterator[str]:
     The display and the publisher hold the night, and the head its last 400 exposures, so a short play never sees them level.
     """
     fifth = (len(night.memory_mb) - first_visit) // 5
-    for role, limit_mb in read_memory_limits_mb().items() if 5 * fifth >= MIN_EXPOSURES_FOR_GROWTH else ():
+    yield from check_limits(night)
+    if 5 * fifth < MIN_EXPOSURES_FOR_GROWTH:
+        print(f"The growth of memory is not checked, because that needs {MIN_EXPOSURES_FOR_GROWTH} visits.")
+        return
+
+    for role, limit_mb in read_memory_limits_mb().items():
         memory_mb = [sample[role] for sample in night.memory_mb]
         earlier, late = median(memory_mb[-2 * fifth : -fifth]), median(memory_mb[-fifth:])
         at_dawn = late + max(late - earlier, 0.0) / fifth * (EXPOSURES_PER_NIGHT - len(memory_mb))
         print(f"{role}: {earlier:.0f} and then {late:.0f} MB, extrapolated {at_dawn:.0f} of {limit_mb:.0f} MB at dawn")
         if at_dawn > limit_mb:
             yield f"{role} would exceed its limit before the end of the night"
-    yield from check_limits(night)
 
 
 def check_limits(night: PlayedNight) -> Iterator[str]:
