@@ -2,7 +2,7 @@
 
 It follows the event stream in Redis and reads everything else from the results store, so it needs no state. At its start,
 after a lost connection and after a flush of Redis, it reads the last nights from the results store, compares them with
-the bucket, and sends the differences.
+the bucket, and sends the differences. Pictures that were uploaded long before the last upload are not compared.
 """
 
 import asyncio
