@@ -62,7 +62,7 @@ class InputSignature:
 
 
 def find_odd_inputs(kind: str, signatures: Sequence[InputSignature]) -> dict[int, str]:
-    """Return the reason for each exposure to leave out, by its index. At least two remain."""
+    """Return the reason for each exposure to leave out, by its index in time, the worst kinds first. At least two remain."""
     if len(signatures) < MIN_INPUTS:
         return {}
     noises = np.array([signature.expected_noise for signature in signatures])
@@ -75,7 +75,10 @@ def find_odd_inputs(kind: str, signatures: Sequence[InputSignature]) -> dict[int
     unlike = _find_unlike(kind, [signatures[index] for index in others])
     if 2 * len(unlike) < len(others):
         odd |= {others[position]: reason for position, reason in unlike.items()}
-    return odd
+
+    kept = [index for index in others if index not in odd]
+    n_glowing = 0 if kind == "flat" else _count_glowing([signatures[index] for index in kept])
+    return odd | dict.fromkeys(kept[:n_glowing], "it has a glow that was still fading")
 
 
 def measure_series_scatter(kind: str, signatures: Sequence[InputSignature]) -> float:
@@ -94,6 +97,24 @@ def _stack_levels(kind: str, signatures: Sequence[InputSignature]) -> NDArray[np
     if kind == "flat":  # The colour of the twilight changes.
         levels /= np.maximum(levels.mean(axis=1, keepdims=True), 1e-6)
     return levels
+
+
+def _count_glowing(signatures: Sequence[InputSignature]) -> int:
+    """Return the number of first exposures whose excess over the later half harms the master more than they help it.
+
+    Such a glow adds up, although no exposure has enough of it to be unlike the others.
+    """
+    if len(signatures) <= MIN_INPUTS:
+        return 0
+    levels = np.array([signature.levels for signature in signatures])
+    noises = np.array([signature.expected_noise for signature in signatures])
+    later_levels = levels[len(levels) // 2 :]
+    excess = levels - later_levels.mean(axis=0)
+
+    wander = later_levels.mean(axis=1).std(ddof=1)
+    n_raised = int(np.argmin(excess.mean(axis=1) > MAX_DEVIATION_RATIO * wander))
+    errors = [np.mean(excess[n:].mean(axis=0) ** 2) + _estimate_variance(noises[n:]) for n in range(n_raised + 1)]
+    return int(np.argmin(errors))
 
 
 def _find_unlike(kind: str, signatures: Sequence[InputSignature]) -> dict[int, str]:

@@ -154,10 +154,9 @@ class _BuildBase:
 
     def _remove_odd_inputs(self, frame: Frame, stack: ImageStack, inputs: _InputStatistics) -> None:
         odd_inputs = find_odd_inputs(self.kind, inputs.signatures)
-        if stack.n_images - len(odd_inputs) < self.config.min_inputs:
-            return
-        for index, reason in sorted(odd_inputs.items(), reverse=True):
-            frame.skipped_inputs[inputs.exposures[index]] = reason
+        n_spare = stack.n_images - self.config.min_inputs
+        for index in sorted(list(odd_inputs)[:n_spare], reverse=True):
+            frame.skipped_inputs[inputs.exposures[index]] = odd_inputs[index]
             stack.remove(index)
             inputs.remove(index)
 

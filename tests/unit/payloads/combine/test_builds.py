@@ -174,3 +174,37 @@ def test_differently_calibrated_inputs_are_refused():
     inputs = [make_input_frame(BIAS + 100, rng, seq_num=1, calibs=calibs), make_input_frame(BIAS + 100, rng, seq_num=2)]
     with pytest.raises(PayloadError, match="unlike the others"):
         build_master(BuildDark, inputs)
+
+
+READ_NOISE = float(np.median([amp.read_noise for amp in DETECTOR.amps]))
+
+
+def build_bias_with_levels(levels):
+    rng = np.random.default_rng(31)
+    inputs = [make_input_frame(BIAS + level, rng, seq_num=number) for number, level in enumerate(levels, 1)]
+    return build_master(BuildBias, inputs)
+
+
+def test_a_glow_that_fades_through_the_first_biases_is_left_out():
+    glow = READ_NOISE * np.exp(-np.arange(10) / 3)  # No single exposure is unlike the others.
+    frame = build_bias_with_levels(glow)
+    assert [exposure % 100 for exposure in sorted(frame.skipped_inputs)][:2] == [1, 2]
+    assert all("fading" in reason for reason in frame.skipped_inputs.values())
+    assert np.mean(frame.image - BIAS) < 0.7 * glow.mean()
+
+
+@pytest.mark.parametrize(
+    "levels",
+    [0.2 * np.exp(-np.arange(10) / 3), [0.7, -0.6, 0.5, 0.1, -0.7, 0.6, -0.5, 0.7, -0.2, -0.6], np.zeros(3)],
+    ids=["a harmless glow", "a wandering offset", "three equal ones"],
+)
+def test_biases_are_kept_if_their_number_helps_more_than_their_level_harms(levels):
+    assert build_bias_with_levels(READ_NOISE * np.array(levels)).skipped_inputs == {}
+
+
+def test_an_odd_bias_goes_before_a_fading_one_if_only_one_can_be_spared():
+    levels = READ_NOISE * np.exp(-np.arange(10) / 3)
+    levels[7] = 20 * READ_NOISE
+    rng = np.random.default_rng(32)
+    inputs = [make_input_frame(BIAS + level, rng, seq_num=number) for number, level in enumerate(levels)]
+    assert list(build_master(BuildBias, inputs, min_inputs=9).skipped_inputs) == [2026112000007]
