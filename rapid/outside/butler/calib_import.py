@@ -3,6 +3,7 @@
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
+from itertools import takewhile
 from typing import Any
 
 import structlog
@@ -27,9 +28,6 @@ log = structlog.get_logger()
 
 AUTHOR = "butler"
 """The author of the changes that follow the repository."""
-
-NO_LONGER_CERTIFIED = "the Butler repository no longer selects it"
-"""The stored mark of a calib that only this import has withdrawn, and may certify again. It must not be reworded."""
 
 LOOKAHEAD = timedelta(hours=6)
 """Time before its validity at which a calib is imported. The files of a focal plane take long to copy."""
@@ -104,7 +102,7 @@ class CalibFollower:
                 for calib in selected:
                     if not may_continue():
                         return []
-                    found = _find_known(known, calib, at=moment, is_due=moment == now)
+                    found = self._find_known(known, calib, at=moment, is_due=moment == now)
                     # A calib that another one hides until then must not displace that one earlier.
                     due = calib if moment == now else replace(calib, valid_from=moment)
                     if found is None and (found := self._import(butler, due)):
@@ -134,15 +132,37 @@ class CalibFollower:
         settled_ids: set[str] = set()
         for moment, (selected, current) in selections.items():
             unsettled = [record for record in current if record.calib_id not in settled_ids]
-            returned = [record for record in unsettled if record.state_reason == NO_LONGER_CERTIFIED]
+            returned = [record for record in unsettled if self._has_withdrawn(record)]
             self._set_state(returned, CalibState.CERTIFIED, "the Butler repository selects it again")
 
             valid = self._results.calibs(self._camera.name, at=moment)
             dropped = [one for one in _find_dropped(valid, selected, current) if one.calib_id not in settled_ids]
-            self._set_state(dropped, CalibState.WITHDRAWN, NO_LONGER_CERTIFIED)
+            self._set_state(dropped, CalibState.WITHDRAWN, "the Butler repository no longer selects it")
             changed += returned + dropped
             settled_ids |= {record.calib_id for record in (*valid, *current)}
         return changed
+
+    def _find_known(
+        self, known: _RecordsByNote, calib: CertifiedCalib, *, at: datetime, is_due: bool
+    ) -> CalibRecord | None:
+        """Return the imported copy of a calib that serves at a time.
+
+        If that time is still to come, a withdrawn copy with an earlier start does not count, because it would serve too early.
+        """
+        for record in known.get(str(calib.ref.id), ()):
+            is_too_early = not is_due and record.valid_from < at and self._has_withdrawn(record)
+            if _starts_within(record, calib) and record.valid_from <= at and not is_too_early:
+                return record
+        return None
+
+    def _has_withdrawn(self, record: CalibRecord) -> bool:
+        """Return whether this import has withdrawn a calib, and so may certify it again."""
+        if record.state is not CalibState.WITHDRAWN:
+            return False
+        newest_first = reversed(self._results.calib_events(record.camera, record.calib_id))
+        # Later events have only changed its validity.
+        *_, withdrawal = takewhile(lambda event: event.state is record.state, newest_first)
+        return withdrawal.author == AUTHOR
 
     def _import(self, butler: Any, calib: CertifiedCalib) -> CalibRecord | None:
         if str(calib.ref.id) in self._unusable_datasets:
@@ -169,18 +189,6 @@ def _list_changes(calibs: Sequence[CertifiedCalib | CalibRecord], now: datetime)
 def _starts_within(record: CalibRecord, calib: CertifiedCalib) -> bool:
     has_ended = calib.valid_to is not None and calib.valid_to <= record.valid_from
     return calib.valid_from.replace(microsecond=0) <= record.valid_from and not has_ended
-
-
-def _find_known(known: _RecordsByNote, calib: CertifiedCalib, *, at: datetime, is_due: bool) -> CalibRecord | None:
-    """Return the imported copy of a calib that serves at a time.
-
-    If that time is still to come, a withdrawn copy with an earlier start does not count, because it would serve too early.
-    """
-    for record in known.get(str(calib.ref.id), ()):
-        is_too_early = not is_due and record.state_reason == NO_LONGER_CERTIFIED and record.valid_from < at
-        if _starts_within(record, calib) and record.valid_from <= at and not is_too_early:
-            return record
-    return None
 
 
 def _find_dropped(

@@ -177,7 +177,8 @@ def test_a_calib_without_a_successor_is_withdrawn_unless_a_person_imported_it(ob
     assert (observatory.levels("bias") is not None) == is_imported_by_hand
 
 
-def test_a_calib_that_a_person_has_rejected_stays_out_and_its_predecessor_serves(observatory, follow):
+@pytest.mark.parametrize("state", [CalibState.REJECTED, CalibState.WITHDRAWN])
+def test_a_calib_that_a_person_has_rejected_stays_out_and_its_predecessor_serves(observatory, follow, state):
     observatory.certify("bias", 1.0, collection="old")
     assert observatory.run_import().exit_code == 0
     assert follow() == 0
@@ -186,7 +187,8 @@ def test_a_calib_that_a_person_has_rejected_stays_out_and_its_predecessor_serves
     assert follow() == 1
     with closing(open_results(str(observatory.folder / "results.sqlite"))) as results:
         newest, _ = results.calibs(observatory.camera.name)
-        results.set_calib_state(newest.camera, newest.calib_id, CalibState.REJECTED, author="ann")
+        reason = "the Butler repository no longer selects it"  # The import's own words must not make it its own.
+        results.set_calib_state(newest.camera, newest.calib_id, state, author="ann", reason=reason)
     assert (follow(), observatory.levels("bias")) == (0, earlier_levels)
 
 
