@@ -84,11 +84,19 @@ def main() -> None:
     sys.stderr = cast(TextIO, RedactedOutput(sys.stderr))
     keep_astropy_offline()
     try:
+        _run_command()
+    except SystemExit as end:
+        if not isinstance(end.code, str):
+            exit_if_abandoned(end.code or 0)
+        raise
+
+
+def _run_command() -> None:
+    try:
         app()
     except SystemExit as end:
         if end.code in {0, None}:  # an error stays one sentence
             report_default_camera()
-            exit_if_abandoned(0)
         raise
     except RapidError as error:
         message = format_error_message(error.message)

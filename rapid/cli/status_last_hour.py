@@ -4,7 +4,7 @@ import contextlib
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from rapid.cli.timeouts import call_with_timeout
+from rapid.cli.timeouts import STORE_TIMEOUT_S, call_with_timeout
 from rapid.errors import RapidError
 
 if TYPE_CHECKING:
@@ -30,9 +30,11 @@ class RecentResults:
 
 
 def read_recent_results(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResults:
-    """Return the results around an exposure. They are empty if the store cannot be read, which the alerts' line reports."""
+    """Return the results around an exposure. They are empty if the store fails, which the alerts' line reports."""
     try:
         return call_with_timeout(_read, settings, camera, exposure_id)
+    except TimeoutError:  # This read is longer than that of the alerts, which may succeed.
+        return RecentResults(last_hour=f"not read within {STORE_TIMEOUT_S:g} s.")
     except (RapidError, OSError):
         return RecentResults()
 
