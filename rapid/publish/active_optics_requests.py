@@ -38,7 +38,7 @@ POLL_INTERVAL_S = 1.0
 
 def find_awaited_visit(spec: RequestSpec | None) -> int | None:
     """Return the visit whose corners a pushed request is waiting for; None for any other request."""
-    if spec is None or not spec.select.exposures or spec.label != f"{ACTIVE_OPTICS_LIST} from the OCS":
+    if spec is None or not spec.select.exposures or spec.label != PushedList(ACTIVE_OPTICS_LIST).label:
         return None
     visit = spec.select.exposures[-1]
     return visit if isinstance(visit, int) else None

@@ -51,7 +51,7 @@ class JobHistory:
             if event.batch_id in self.posted_ms:
                 self.reposted.append((event.batch_id, event.at_ms - self.posted_ms[event.batch_id]))
             self.posted_ms.setdefault(event.batch_id, event.at_ms)
-        if event.kind is EventKind.WORKER_LEFT and "no sign of life" in str(event.data.get("reason")):
+        if event.kind is EventKind.WORKER_LEFT and event.data.get("code") == "lease_expired":
             self.lost.append(str(event.data.get("worker")))
         if event.batch_id is None or event.detector is None:
             return

@@ -237,7 +237,7 @@ def _name_cause(cause: Cause) -> str:
 
 
 SHED_ROWS = "the system was overloaded, and measured only some rows"
-"""One value of `RecordedSummary.not_repeatable`. The other is about a calib."""
+"""A stored value of `RecordedSummary.not_repeatable`, which must not change. The other is about a calib."""
 
 
 class RecordedSummary(FrozenModel):

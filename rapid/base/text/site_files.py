@@ -213,7 +213,12 @@ def read_word_list(path: Path, *, field: str | None = None) -> list[str]:
 
 
 def read_table(
-    path: Path, *, columns: Collection[str], field: str | None = None, max_bytes: int = MAX_BYTES
+    path: Path,
+    *,
+    columns: Collection[str],
+    field: str | None = None,
+    max_bytes: int = MAX_BYTES,
+    expected_header: str = "",
 ) -> list[TableRow]:
     """Return the rows of a table as text by column; empty cells are left out.
 
@@ -223,6 +228,8 @@ def read_table(
         Expected column names. The header is the first row that contains two of them (or the only one, if just one is
         expected). Case, spaces and underscores are ignored. Other columns keep their names, and so do those with a
         unit in brackets.
+    expected_header
+        What the message about a missing header asks for, if the list of columns is too long for it.
 
     Raises
     ------
@@ -246,8 +253,8 @@ def read_table(
                 return _parse_rows(
                     path, field, lines[index + 1 :], names=names, separator=separator, first_line=index + 2
                 )
-    reason = f"has no header row with the column names: {', '.join(columns)}"
-    raise _make_file_error(path, field, reason + _describe_header(lines))
+    expected_header = expected_header or f"the column names: {', '.join(columns)}{_describe_header(lines)}"
+    raise _make_file_error(path, field, f"has no header row with {expected_header}")
 
 
 def _name_column(cell: str, known_names: Mapping[str, str]) -> str:

@@ -51,6 +51,11 @@ class PushedList:
         """Return the list's key in Redis."""
         return f"{instrument}-FROM-OCS_{self.kind}"
 
+    @property
+    def label(self) -> str:
+        """The label of its requests, by which the publisher recognises them."""
+        return f"{self.kind} from the OCS"
+
 
 def list_spellings(instrument: str, *, is_on_cluster: bool = False) -> tuple[str, ...]:
     """Return how scripts may spell an instrument, its own name first.
@@ -111,7 +116,7 @@ def read_pushed(kind: str, value: bytes) -> RequestSpec:
     if len(value) > MAX_VALUE:
         raise BadRequestError("value", f"is longer than {MAX_VALUE} characters")
     text = value.decode(errors="replace").strip()
-    defaults: dict[str, Any] = {"deadline_s": PUSHED_DEADLINE_S, "label": f"{kind} from the OCS"}
+    defaults: dict[str, Any] = {"deadline_s": PUSHED_DEADLINE_S, "label": pushed_list.label}
     if pushed_list.combine is not None:
         return read_spec({**defaults, "select": {"exposures": _split_ids(text)}, "combine": pushed_list.combine.value})
     if kind == ACTIVE_OPTICS_LIST:

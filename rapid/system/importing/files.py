@@ -80,14 +80,8 @@ def open_table(path: Path, *, known_columns: Collection[str]) -> Table:
 
 
 def _open_csv(path: Path, known_columns: Collection[str]) -> Table:
-    try:
-        rows = read_table(path, columns=known_columns, max_bytes=MAX_TEXT_BYTES)
-    except ConfigurationError as error:
-        if not error.reason.startswith("has no header row"):
-            raise
-        # The list of all known columns is too long for a message.
-        reason = "has no header row with two known columns; name them with --column QUANTITY=COLUMN"
-        raise ConfigurationError(str(path), reason) from None
+    expected_header = "two known columns; name them with --column QUANTITY=COLUMN"
+    rows = read_table(path, columns=known_columns, max_bytes=MAX_TEXT_BYTES, expected_header=expected_header)
     columns = list(dict.fromkeys(column for row in rows for column in row))
     # A row of data has a number, at least in its id or its time.
     has_units = len(rows) > 1 and not any(re.match(r"[-+.]?\d|\w+_\d{8}_", cell) for cell in rows[0].values())

@@ -108,7 +108,7 @@ local function remove_worker(c, id, how, code, message)
     redis.call('ZREM', P .. 'preempting:' .. pool, id)
   end
   redis.call('DEL', P .. 'worker:' .. id, P .. 'wake:' .. id, P .. 'orders:' .. id)
-  emit(c, 'worker_left', nil, nil, cjson.encode({worker = id, reason = message}))
+  emit(c, 'worker_left', nil, nil, cjson.encode({worker = id, code = code, reason = message}))
   serve(c, worker)
 end
 
