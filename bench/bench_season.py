@@ -207,6 +207,7 @@ def measure_roles(folder: Path, options: argparse.Namespace) -> Iterator[str]:
         fifth = max(n_visits // 5, 1)
         costs = {"first visits": night.measure_costs(slice(-fifth, None))}
         costs["first visits"] |= measure_starts_and_pages(folder, url, shown_id)
+        print_costs(costs)
         expire_details(results, folder, recording.camera, n_visits=n_visits)
 
         remaining = iter(planned[EXPOSURES_PER_NIGHT:])
@@ -218,6 +219,7 @@ def measure_roles(folder: Path, options: argparse.Namespace) -> Iterator[str]:
             last = limit_time(islice(remaining, options.visits), n_min=MIN_VISITS, minutes=options.minutes / 4)
             end = play_night(folder, url, recording, last)
             costs[column] = end.measure_costs(slice(None)) | measure_starts_and_pages(folder, url, shown_id)
+            print_costs(costs)
             return check_limits(end)
 
         fill_two_nights(results.engine, n_played=len(night.sizes), detector=0)
@@ -226,9 +228,12 @@ def measure_roles(folder: Path, options: argparse.Namespace) -> Iterator[str]:
         fill_year(results.engine, n_nights=options.year_nights, detector=0)
         yield from play_end_of_night("a year on")
 
+
+def print_costs(costs: dict[str, dict[str, float]]) -> None:
+    """Print the columns that have been measured so far, so that a later failure does not lose them."""
     print(f"\n{'':36}", *(f"{column:>13}" for column in costs))
-    for name in costs["a year on"]:
-        print(f"{name:36}", *(f"{column[name]:13.2f}" for column in costs.values()))
+    for name in costs["first visits"]:
+        print(f"{name:36}", *(f"{column[name]:13.2f}" for column in costs.values()), flush=True)
 
 
 def measure_worker(folder: Path, options: argparse.Namespace) -> Iterator[str]:
