@@ -18,8 +18,6 @@ from rapid.stores.exclusions.decide import check_reason
 from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.store import ResultsStore
 
-"""Exit status if the request failed, or if not all affected results were reprocessed."""
-
 REDO_TIMEOUT_S = 86_400.0
 """Timeout of the request [s]. Reprocessing a night of LSSTCam at low priority can take hours."""
 

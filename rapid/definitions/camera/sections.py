@@ -152,5 +152,4 @@ def derive_shape_from_sections(sections: dict[str, AmpSections]) -> dict[str, An
 
 def section_size(section: Section | None) -> tuple[int, int]:
     """Return the width and the height of a section [px]; zeros for None."""
-    """Return the numbers of columns and rows of a section; zeros for None."""
     return (abs(section[1] - section[0]) + 1, abs(section[3] - section[2]) + 1) if section else (0, 0)

@@ -36,8 +36,6 @@ N_NIGHTS_CHECKED = 2
 MAX_BATCHES_IN_FLIGHT = 20
 """Maximum number of batches of campaigns and requests in the job queue. A campaign itself has the same limit."""
 
-"""States of detectors that may soon have a result, after which the summary is updated."""
-
 PARTIAL_SUMMARY_TIMEOUT_S = 120.0
 """Maximum wait for an incomplete summary to become complete. The night's batches wait equally long for raws."""
 
