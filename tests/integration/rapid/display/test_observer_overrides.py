@@ -44,3 +44,22 @@ def test_one_click_overrides_a_verdict_on_every_page_and_in_the_report(open_page
     assert 'href="../../exposure/2026112000002"' in reported  # also below a prefix
     saved = httpx.get(f"{url}/night/20261120/report", params={"download": True}, timeout=TIMEOUT_S).text
     assert f'href="{url}/exposure/2026112000002"' in saved
+
+
+@pytest.mark.browser
+def test_a_second_click_offers_to_retract_the_grade_instead_of_logging_it_again(open_page, stage, serve):
+    write_summary(stage, 1, metrics={}, verdict=Verdict(judgement=Judgement.GOOD))
+    url = serve(stage.settings.model_copy(update={"token": SecretStr("long-secret")}))
+    page = open_page(f"{url}/exposure/2026112000001")
+    page.evaluate("sessionStorage.setItem('rapid.token', 'long-secret'); sessionStorage.setItem('rapid.name', 'Ann')")
+    for grade in ("usable", "bad"):
+        page.locator(f"#observer button[data-mark={grade}]").click()
+        page.get_by_role("dialog").get_by_role("button", name="Cancel").click()
+
+    page.locator("#observer button[data-mark=bad][aria-pressed=true]").click()
+    page.get_by_role("dialog").get_by_role("button", name="Retract").click()
+
+    expect(page.locator("#observer span")).to_have_text("Your grade")
+    log = httpx.get(f"{url}/api/log/20261120", params={"history": True}, timeout=TIMEOUT_S).json()
+    assert log["verdicts"] == {}
+    assert [entry["verdict"] for entry in log["entries"]] == ["usable", "bad"]

@@ -1,7 +1,7 @@
 // One click says whether a verdict is right. The night log keeps who clicked, when and why, so that limits can be tuned.
 
 import { change } from "../shared/access.js";
-import { $, el, setText } from "../shared/dom.js";
+import { $, el, getJSON, setText } from "../shared/dom.js";
 import { askForChange, showNotice } from "./change_dialog.js";
 import { mountFaultReport } from "./verdict_actions.js";
 
@@ -12,6 +12,18 @@ function askWhy({ exposure_id, verdict, id }) {
   const text = el("input", { id: "why-text", maxlength: 4000, placeholder: "satellite trail, clouds at the edge, …" });
   const save = async () => text.value.trim() && change("POST", "/api/log", { exposure_id, verdict, text: text.value, replaces: id });
   askForChange({ title: `Overridden to ${WORDS[verdict]}`, note: "Your grade is saved. You can add a reason for the night log.", fields: [["Reason", text]], actions: [["Save", save]] });
+}
+
+/** Offer to retract all grades of an exposure. Return false if it has none, because a flag or an exclusion has set its grade. */
+async function offerRetraction(exposureId) {
+  const log = await getJSON(`/api/exposures/${exposureId}/log`);
+  const entryIds = log.entries.filter((entry) => entry.verdict).map((entry) => entry.id);
+  if (!entryIds.length) return false;
+
+  const retract = () => change("POST", `/api/nights/${log.day_obs}/retractions`, { entry_ids: entryIds });
+  const note = "The observers' grades of this exposure and their reasons then remain only in the history of the night log.";
+  askForChange({ title: "Retract the grade?", note, fields: [], actions: [["Retract", retract]] });
+  return true;
 }
 
 function tellRefusal(error) {
@@ -26,10 +38,12 @@ export function mountObserver(rowOf) {
   mountFaultReport(rowOf);
   const box = $("#observer");
   box.addEventListener("click", async (event) => {
-    const verdict = event.target.closest("button")?.dataset.mark;
+    const button = event.target.closest("button");
+    const verdict = button?.dataset.mark;
     const row = rowOf();
     if (!verdict || !row) return;
     try {
+      if (button.getAttribute("aria-pressed") === "true" && (await offerRetraction(row.exposure_id))) return;
       const entry = await change("POST", "/api/log", { exposure_id: row.exposure_id, verdict });
       if (rowOf()?.exposure_id === row.exposure_id) showObserver(row, { [row.exposure_id]: verdict });
       if (entry.verdict !== entry.judged) askWhy(entry);
