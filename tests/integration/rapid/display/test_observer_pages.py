@@ -271,6 +271,14 @@ def test_the_handover_names_the_person_and_has_an_acknowledged_order_as_history(
     expect(page.locator("#handover-alerts")).to_contain_text("C00 is dead. The advice at the time was “Report it.”")
 
 
+def test_the_handover_begins_with_the_most_severe_problem(open_page, stage, url):
+    severities = ("warning", "critical", "serious")
+    problems = [AlertCondition(key=severity, severity=severity, text="C00 is dead.") for severity in severities]
+    AlertStore(stage.results.engine).reconcile(stage.camera.name, problems, now=stage.now)
+    page = open_page(f"{url}/handover")
+    expect(page.locator("#handover-alerts p > b")).to_have_text(["Critical", "Serious", "Warning"])
+
+
 def test_one_exclusion_is_one_entry_with_one_button(open_page, url):
     headers = {"Authorization": f"Bearer {TOKEN}"}
     for targets in ([f"R22_S12/C0{number}" for number in range(8)], ["R22_S20"]):
