@@ -40,9 +40,14 @@ def make_cells(camera: Camera, values_by_detector: Mapping[int, RegionValues]) -
     return cells
 
 
+def has_expired_areas(result: DetectorResult) -> bool:
+    """Return whether the cleanup has removed a CCD's areas. A reference exposure loses only its amplifiers' values."""
+    return result.has_expired_details and not result.areas
+
+
 def fwhm_by_region(result: DetectorResult) -> RegionValues:
     """Return the FWHM in each region of a CCD [arcsec]; that of the whole CCD if its areas have expired."""
-    if result.has_expired_details and not result.areas:
+    if has_expired_areas(result):
         return (as_finite_float(result.metrics.get("psf_fwhm_arcsec")),) * N_AREAS
     return result.areas.get("fwhm_arcsec") or NOT_MEASURED
 

@@ -63,7 +63,7 @@ class EvidenceReader:
             quantity=quantity,
             cells=cells,
             reference_id=reference.exposure_id if reference else None,
-            has_expired_details=any(result.has_expired_details for result in results.values()),
+            has_expired_details=any(field_map.has_expired_areas(result) for result in results.values()),
         )
 
     async def make_stamps(self, row: ExposureRow, *, count: int, fwhm_arcsec: float | None) -> StampGrid:

@@ -59,6 +59,30 @@ def test_a_detector_and_a_map_say_that_details_have_expired(open_page, stage, ur
     assert all(cell["value"] for cell in field_map["cells"])
 
 
+def test_the_map_of_a_reference_exposure_has_not_expired_with_its_amplifiers(open_page, stage, url):
+    stage.post(1)
+    stage.finish(range(9))
+    stage.gather()
+    kept = {"areas": {"fwhm_arcsec": [0.7] * 16}, "has_expired_details": True}
+    for result in stage.results.results(EXPOSURE):
+        stage.results.put_result(result.model_copy(update=kept))
+
+    field_map = open_page(url).request.get(f"{url}/api/exposures/{EXPOSURE}/evidence/maps/fwhm").json()
+    assert not field_map["has_expired_details"]
+
+
+def test_long_titles_leave_room_for_the_values_in_the_processing_details(open_page, stage, url):
+    stage.post(1)
+    stage.finish(range(9))
+    stage.gather()
+    page = open_page(f"{url}/exposure/{EXPOSURE}")
+    page.locator("#more > summary").click()
+    values = page.locator("#about table.facts td:last-child")
+    expect(values.first).to_be_visible()
+    page.locator("#about table.facts td").first.evaluate("cell => cell.append(' and a long title'.repeat(5))")
+    assert min(values.evaluate_all("cells => cells.map(cell => cell.clientWidth)")) > 80
+
+
 def test_a_detector_shows_amps_timings_and_provenance(open_page, stage, url):
     stage.post(1)
     stage.finish(range(9))
