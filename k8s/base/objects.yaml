@@ -474,7 +474,7 @@ spec:
           timeoutSeconds: 5
           failureThreshold: 6
         readinessProbe:
-          httpGet: {path: /startupz, port: http}
+          httpGet: {path: '/readyz?check_stores=false', port: http}
           periodSeconds: 5
           timeoutSeconds: 3
         resources:
@@ -603,7 +603,7 @@ spec:
           timeoutSeconds: 5
           failureThreshold: 6
         readinessProbe:
-          httpGet: {path: /startupz, port: http}
+          httpGet: {path: '/readyz?check_stores=false', port: http}
           periodSeconds: 5
           timeoutSeconds: 3
         resources:
@@ -732,7 +732,7 @@ spec:
           timeoutSeconds: 5
           failureThreshold: 6
         readinessProbe:
-          httpGet: {path: /startupz, port: http}
+          httpGet: {path: '/readyz?check_stores=false', port: http}
           periodSeconds: 5
           timeoutSeconds: 3
         resources:
@@ -872,7 +872,7 @@ spec:
           timeoutSeconds: 5
           failureThreshold: 6
         readinessProbe:
-          httpGet: {path: /startupz, port: http}
+          httpGet: {path: '/readyz?check_stores=false', port: http}
           periodSeconds: 5
           timeoutSeconds: 3
         resources:
@@ -1011,7 +1011,7 @@ spec:
           timeoutSeconds: 5
           failureThreshold: 6
         readinessProbe:
-          httpGet: {path: /startupz, port: http}
+          httpGet: {path: '/readyz?check_stores=false', port: http}
           periodSeconds: 5
           timeoutSeconds: 3
         resources:
@@ -1147,7 +1147,7 @@ spec:
           timeoutSeconds: 5
           failureThreshold: 6
         readinessProbe:
-          httpGet: {path: /startupz, port: http}
+          httpGet: {path: '/readyz?check_stores=false', port: http}
           periodSeconds: 5
           timeoutSeconds: 3
         resources:

@@ -124,7 +124,7 @@ spec:
       startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 1, failureThreshold: 300}
       livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
       # Pods stay in their Services during an outage of a store: displays report it, and heads keep notifications.
-      readinessProbe: {httpGet: {path: {{ eq $role "display" | ternary "/healthz" "/startupz" }}, port: http}, periodSeconds: 5, timeoutSeconds: 3}
+      readinessProbe: {httpGet: {path: {{ eq $role "display" | ternary "/healthz" "/readyz?check_stores=false" | quote }}, port: http}, periodSeconds: 5, timeoutSeconds: 3}
       resources: {{ toJson .values.resources }}
       securityContext: {{ include "rapid.locked" . }}
       volumeMounts:

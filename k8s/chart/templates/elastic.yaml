@@ -77,7 +77,7 @@ spec:
             - {name: http, containerPort: 9090}
           startupProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 1, failureThreshold: 300}
           livenessProbe: {httpGet: {path: /healthz, port: http}, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6}
-          readinessProbe: {httpGet: {path: /startupz, port: http}, periodSeconds: 5, timeoutSeconds: 3}
+          readinessProbe: {httpGet: {path: "/readyz?check_stores=false", port: http}, periodSeconds: 5, timeoutSeconds: 3}
           resources:
             requests: {cpu: 100m, memory: 256Mi, ephemeral-storage: 50Mi}
             limits: {cpu: "1", memory: 512Mi, ephemeral-storage: 200Mi}

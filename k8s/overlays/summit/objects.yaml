@@ -207,7 +207,7 @@ spec:
           timeoutSeconds: 5
           failureThreshold: 6
         readinessProbe:
-          httpGet: {path: /startupz, port: http}
+          httpGet: {path: '/readyz?check_stores=false', port: http}
           periodSeconds: 5
           timeoutSeconds: 3
         resources:

@@ -1,6 +1,6 @@
 """The health endpoints of a role (a service process, such as the head or a worker).
 
-They are ``/healthz`` (it lives), ``/startupz`` (it has started), ``/readyz`` (its stores work too) and ``/metrics``.
+They are ``/healthz`` (it lives), ``/readyz`` (it has started, and its stores work) and ``/metrics``.
 """
 
 import asyncio
@@ -50,18 +50,14 @@ def make_health_app(health: HealthChecks) -> FastAPI:
     async def alive() -> dict[str, str]:
         return {"status": "alive"}
 
-    @app.get("/startupz")
-    async def has_started(response: Response) -> dict[str, str]:
-        if not health.ready.is_set():
-            response.status_code = 503
-            return {"status": "starting"}
-        return {"status": "started"}
-
     @app.get("/readyz")
-    async def is_ready(response: Response) -> dict[str, str]:
+    async def is_ready(response: Response, *, check_stores: bool = True) -> dict[str, str]:
         if not health.ready.is_set():
             response.status_code = 503
             return {"status": "starting"}
+        if not check_stores:
+            return {"status": "started"}
+
         try:
             async with asyncio.timeout(2.0):
                 await health.check()

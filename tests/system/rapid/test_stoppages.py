@@ -188,7 +188,7 @@ def test_a_stoppage_has_one_alert_and_ends_by_itself(tmp_path, monkeypatch, part
             night.wait("the alert", lambda: list_messages("trigger"))
             assert "Nothing needs" not in read_status("--camera", "SmallCam9", "--redis", night.roles.redis_url)
             assert night.get("healthz").status_code == 200
-            assert night.http.get(f"http://127.0.0.1:{night.port}/startupz").status_code == 200
+            assert night.http.get(f"http://127.0.0.1:{night.port}/readyz?check_stores=false").status_code == 200
 
         for exposure_id in (*exposure_ids, night.take(5)):
             night.wait_for_summary(exposure_id)
