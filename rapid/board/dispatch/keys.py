@@ -59,7 +59,7 @@ KEYS = (
     KeySpec("unsettled:BATCH", "set", "head, worker", "all", BATCH_EXPIRY, "expected detectors for which the gather still waits"),
     KeySpec("finished:BATCH", "set", "worker", "gather", BATCH_EXPIRY, "detectors with a result"),
     KeySpec("reasons:BATCH", "hash", "head, worker", "gather", BATCH_EXPIRY, "detectors without a result: `state|reason`"),
-    KeySpec("raws:BATCH", "hash", "head", "all", TRIMMED_EXPIRY, "URI of the raw, by detector"),
+    KeySpec("raws:BATCH", "hash", "head", "all", "entries: when old", "URI of the raw, by detector"),
     KeySpec("metrics:BATCH", "hash", "worker", "gather", TRIMMED_EXPIRY, "short metrics as JSON, by detector"),
     KeySpec("attempts:BATCH", "hash", "worker", "worker", TRIMMED_EXPIRY, "number of attempts, by detector"),
     KeySpec("leases:BATCH", "hash", "worker", "all", "entries: when old", "last lease: `token|worker|class|since|state`"),

@@ -42,7 +42,6 @@ end
 
 local function delete_job_entries(c, batch, detectors)
   redis.call('DEL', c.P .. 'metrics:' .. batch)
-  call_many('HDEL', c.P .. 'raws:' .. batch, detectors)
   call_many('HDEL', c.P .. 'attempts:' .. batch, detectors)
 end
 
@@ -74,6 +73,7 @@ local function trim_batch(c, batch)
   end
   if is_old then
     delete_leases(c, batch, ended)
+    call_many('HDEL', c.P .. 'raws:' .. batch, ended) -- not sooner, because a script may poll for the raws of a new exposure
   end
 
   -- A request's batch may be read until its answer, and a build is repeated in its batch if its calibs come late.

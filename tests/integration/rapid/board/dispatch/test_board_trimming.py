@@ -77,7 +77,7 @@ def test_a_finished_batch_is_trimmed_with_its_summary(board, list_detector_keys)
     (gather,) = run_gathers(board)
 
     assert gather.results == dict.fromkeys(range(3), METRICS)
-    assert list_detector_keys(make_key(1)) == ["leases"]
+    assert list_detector_keys(make_key(1)) == ["raws", "leases"]
     assert board.state(make_key(1)) == whole.model_copy(update={"metrics": {}, "version": 1, "changed": False})
 
 
