@@ -90,10 +90,7 @@ def build(
         print_note(record.error.message)
     result = record.answer.calib if record.answer else None
     if result is not None and not as_json:
-        statuses = {
-            name: stores.results.calib(stores.camera.name, one).status for name, one in result.calib_ids.items()
-        }
-        print(_format_result(result.model_copy(update={"states": statuses})))
+        print(_format_result(result))
     if record.state is not RequestState.DONE or result is None or not _is_certified(result):
         raise typer.Exit(EXIT_NOT_DONE)
 
@@ -107,8 +104,10 @@ def _format_result(result: "CalibAnswer") -> str:
     lines = [
         f"{result.kind} of {pluralize(len(result.inputs), 'exposure')}, {pluralize(len(result.calib_ids), 'detector')}, {pluralize(result.n_amps, 'amplifier')}: {outcome_text}"
     ]
+    # An unconfirmed calib is stored as rejected, but may be in use. Its reason follows instead of that state.
+    states = {name: f" {state}" for name, state in result.states.items() if name not in result.not_tested}
     lines += [
-        f"  {name}: {calib_id} {result.states.get(name, '')}"
+        f"  {name}: {calib_id}{states.get(name, '')}"
         for name, calib_id in list(result.calib_ids.items())[:MAX_LINES_SHOWN]
     ]
     for failure in result.failures[:MAX_LINES_SHOWN]:
