@@ -125,7 +125,7 @@ def test_pixels_over_http_match_the_pipeline_and_a_missing_raw_is_reported(expos
 def test_a_page_zooms_from_the_focal_plane_to_a_pixel_value(exposure, summary, address, open_page):
     detector = exposure.camera.witness_detector
     page = open_page(f"{address}/exposure/{exposure.exposure_id}?detector={detector}")
-    expect(page.locator("#kinds button[aria-pressed=true]")).to_have_text("corrected")
+    expect(page.locator("#kinds button[aria-pressed=true]")).to_have_text("no flat")
     expect(page.locator(".stars h2")).to_contain_text(re.compile(r"\d of them used for the PSF"))
     page.locator("#zoom-detector").click()
     expect(page.locator("#zoom-note")).to_have_text("corrected, full resolution")
