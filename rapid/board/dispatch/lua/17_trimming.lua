@@ -1,8 +1,8 @@
 -- Trimming: the job queue holds work, and the results store holds the history. See 00_base.lua for the terms.
 --
--- The entries of ended jobs are nearly all of a batch's memory. They go with its last summary, or, if that is delayed, once
--- it is no longer among the newest batches. It keeps the sets by which a late raw gets its summary and a duplicate is
--- recognised.
+-- The entries of ended jobs are nearly all of a batch's memory. The metrics and attempts go with its last summary, and all
+-- entries go once it is no longer among the newest batches. It keeps the sets by which a late raw gets its summary and a
+-- duplicate is recognised.
 
 local N_NEWEST_BATCHES = 64 -- as many as a display reads at its start
 local FINISHED_TTL_MS = 24 * 3600000 -- one day, so that the memory is level from the second night on
