@@ -350,7 +350,7 @@ spec:
           timeoutSeconds: 3
         resources:
           limits: {cpu: '2', ephemeral-storage: 1Gi, memory: 1536Mi}
-          requests: {cpu: 250m, ephemeral-storage: 100Mi, memory: 384Mi}
+          requests: {cpu: 250m, ephemeral-storage: 100Mi, memory: 768Mi}
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true

@@ -116,7 +116,7 @@ roles:
     resources: {requests: {cpu: "2", memory: 8Gi}, limits: {memory: 16Gi}}
   display:
     replicas: 2
-    resources: {requests: {cpu: 250m}}
+    resources: {requests: {cpu: 250m, memory: 768Mi}}
   publish:
     replicas: 2
     resources: {requests: {cpu: 250m}}

@@ -23,12 +23,12 @@ class RoleResources(FrozenModel):
 ROLES = (
     RoleResources(name="head", pods=2, cores=0.25, memory_gb=0.403),
     RoleResources(name="gather", pods=2, cores=1.0, memory_gb=1.611),
-    RoleResources(name="display", pods=2, cores=0.25, memory_gb=0.403),
+    RoleResources(name="display", pods=2, cores=0.25, memory_gb=0.805),
     RoleResources(name="publish", pods=1, cores=0.25, memory_gb=0.537),
-    RoleResources(name="valkey", pods=1, cores=0.5, memory_gb=0.134),
+    RoleResources(name="valkey", pods=1, cores=0.5, memory_gb=0.403),
     RoleResources(name="elastic", pods=1, cores=0.1, memory_gb=0.268),
 )
-"""The resource requests in the Kustomize overlay for the summit, from the results of ``bench/bench_roles.py``."""
+"""The resource requests in the Kustomize overlay for the summit, from the results of ``bench/bench_season.py``."""
 
 WAVEFRONT_WORKER = RoleResources(name="wavefront", pods=1, cores=4.0, memory_gb=6.442)
 """The resource requests of a wavefront worker in the chart's values for the summit."""

@@ -96,7 +96,7 @@ spec:
           periodSeconds: 5
         resources:
           limits: {cpu: '2', ephemeral-storage: 1Gi, memory: 1Gi}
-          requests: {cpu: 500m, ephemeral-storage: 100Mi, memory: 128Mi}
+          requests: {cpu: 500m, ephemeral-storage: 100Mi, memory: 384Mi}
         securityContext:
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true

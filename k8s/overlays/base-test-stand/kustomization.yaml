@@ -14,7 +14,14 @@ patches:
     apiVersion: apps/v1
     kind: Deployment
     metadata: {name: rapid-display}
-    spec: {replicas: 1}
+    spec:
+      replicas: 1
+      template:
+        spec:
+          containers:
+          - name: rapid
+            resources:
+              requests: {memory: 384Mi}
 - target: {kind: StatefulSet, name: rapid-worker-backlog}
   patch: |
     apiVersion: apps/v1

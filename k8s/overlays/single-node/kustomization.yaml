@@ -28,6 +28,8 @@ patches:
         spec:
           containers:
           - name: rapid
+            resources:
+              requests: {memory: 384Mi}
             volumeMounts:
             - {name: raws, mountPath: /raws, readOnly: true}
             - {name: products, mountPath: /products}

@@ -29,7 +29,7 @@ patches:
           containers:
           - name: rapid
             resources:
-              requests: {cpu: 100m}
+              requests: {cpu: 100m, memory: 384Mi}
             volumeMounts:
             - {name: raws, mountPath: /raws, readOnly: true}
             - {name: products, mountPath: /products}

@@ -7,7 +7,7 @@ settings:
 roles:
   head: {replicas: 2}
   gather: {replicas: 2}
-  display: {replicas: 2}
+  display: {replicas: 2, resources: {requests: {memory: 768Mi}}}
   publish: {replicas: 1}
 workers:
   science: {replicas: 27, pinned: true}
@@ -16,6 +16,6 @@ workers:
 autoscaler: elastic
 volumes:
   calibs: {size: 500Gi, accessMode: ReadWriteMany}
-valkey: {tls: true}
+valkey: {tls: true, resources: {requests: {memory: 384Mi}}}
 neighbours: {enabled: true}
 monitoring: true
