@@ -49,8 +49,9 @@ def list_methods(cls):
     for base in cls.__mro__:
         if base.__module__.split(".")[0] in PACKAGES:
             seen = []  # A former name follows the present one.
+            annotations = inspect.get_annotations(base)  # In Python 3.14, this can add to the class's attributes.
             for name, member in vars(base).items():
-                is_field = name in inspect.get_annotations(base) or inspect.ismemberdescriptor(member)
+                is_field = name in annotations or inspect.ismemberdescriptor(member)
                 if hasattr(member, "__get__") and not (is_field or member in seen or name.startswith(("_", "model_"))):
                     seen.append(member)
                     yield base.__name__, name
