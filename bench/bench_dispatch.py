@@ -26,9 +26,9 @@ import redis
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from bench import dispatch_peers
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, Job, WorkerSpec
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, Job, WorkerSpec
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.worker.pace import ClaimSizer
 
 N_JOBS = 189

@@ -23,10 +23,10 @@ from earlier_commit import list_versions
 from sky_raws import CAMERA_NAME, DAY_OBS, SharedPixelRaws, add_noise, make_science_block, plan_exposures
 
 from rapid.base.runtime.process_start import SINGLE_THREAD_ENV, end_startup
-from rapid.board.dispatch.models import PROMPT, BatchKey, GatherJob
 from rapid.definitions.camera.store import load_camera
 from rapid.gather.settling.night_pass import store_hindsight
 from rapid.gather.summary_maker import SummaryMaker
+from rapid.job_queue.models import PROMPT, BatchKey, GatherJob
 from rapid.stores.products.store import open_products
 from rapid.stores.results.due import DueStore, NightKey
 from rapid.stores.results.features import FeatureStore

@@ -16,13 +16,13 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parents[1]))
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from rapid.ingest import store
 from rapid.ingest.butler_writer import ButlerWriter
 from rapid.ingest.inspect_raw import inspect_raw
 from rapid.ingest.role import IngestBatchSettings, Ingester
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.butler import records

@@ -15,10 +15,10 @@ from threading import Event as ThreadEvent
 
 from whole_system import follow_events, measure_cpu_s, wait_until_idle
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind
-from rapid.board.dispatch.verdicts import get_verdict
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import EventKind
+from rapid.job_queue.verdicts import get_verdict
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from replay.simulated.fits_writer import raw_bytes

@@ -22,9 +22,9 @@ import redis
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from bench.bench_preemption import EventWaiter, print_latencies
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import EventKind
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.system.camera import load_and_register_camera
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import NightPlan

@@ -17,9 +17,9 @@ from pathlib import Path
 
 import numpy as np
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import EventKind
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import make_settings

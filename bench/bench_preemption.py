@@ -18,9 +18,9 @@ from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, Event, EventKind, Priority, WorkerMode
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, Event, EventKind, Priority, WorkerMode
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.system.camera import load_and_register_camera
 from replay.simulated.night import NightSimulator, directory_sink
 from replay.simulated.plan import NightPlan

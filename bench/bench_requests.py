@@ -23,12 +23,12 @@ from types import SimpleNamespace
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import WorkerSpec
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.client import RapidClient
 from rapid.gather.decide import summarise
 from rapid.gather.role import make_event_data
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import WorkerSpec
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.records import make_result, make_summary
 

@@ -19,7 +19,7 @@ from pathlib import Path
 import psutil
 from bench_plan import CAMERA, deliver_exposures, stage_raws
 
-from rapid.board.dispatch.board import AsyncJobQueue
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor

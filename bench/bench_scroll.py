@@ -16,8 +16,8 @@ from pathlib import Path
 from bench_display import percentile, start_display
 from playwright.sync_api import CDPSession, Page
 
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.valkey import EmbeddedValkey
 from tests.integration.rapid.display.stage import DAY_OBS, Stage
 from tests.support.browser import open_browser
 

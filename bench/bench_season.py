@@ -45,9 +45,9 @@ from stand_ins import RecordedJob, Recording
 from whole_system import measure_private_memory, stage_exposure, start_system
 
 from rapid.base.runtime.open_files import raise_file_limit
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.stores.retention.cleanup import Cleanup

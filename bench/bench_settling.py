@@ -21,7 +21,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from bench.earlier_commit import list_versions
 from bench.role_costs import RAPID, measure_cpu_ms, start_role
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.valkey import EmbeddedValkey
 
 DUSK, FIRST_NIGHT = datetime(2026, 6, 15, 1, tzinfo=UTC), 20260614
 TOKEN = secrets.token_hex()

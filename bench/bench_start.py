@@ -24,8 +24,8 @@ import psutil
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.valkey import EmbeddedValkey
 from tests.support.raws import make_raw, raw_name
 
 N_DETECTORS = 189

@@ -18,7 +18,7 @@ from pathlib import Path
 sys.path.insert(0, str(Path(__file__).resolve().parents[1]))
 
 from bench.role_costs import RAPID, measure_cpu_ms, start_role
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.results.features import exposure_features
 from rapid.stores.results.store import open_results
 from tests.support.season import fill_season

@@ -23,8 +23,8 @@ from bench_scroll import make_cpu_reader, print_frame_times
 from playwright.sync_api import Page, expect
 from sky_raws import make_sky_raw
 
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.valkey import EmbeddedValkey
 from tests.integration.rapid.display.real_exposure import RealExposure
 from tests.integration.rapid.display.stage import Stage
 from tests.integration.rapid.display.viewer.page_reading import find_viewer_centre, save_screenshot, wait_until_drawn

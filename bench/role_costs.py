@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 import httpx
 import psutil
 
-from rapid.board.dispatch.valkey import free_port
+from rapid.job_queue.valkey import free_port
 
 RAPID = (sys.executable, "-m", "rapid")
 

@@ -23,11 +23,11 @@ from slow_bucket import BUCKET
 from stand_ins import TIMEOUT_S, Recording, Summit
 from whole_system import list_processes
 
-from rapid.board.dispatch.models import PROMPT
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.gather.settling.settler import Settler
+from rapid.job_queue.models import PROMPT
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.products.store import open_products
 from rapid.stores.results.due import NightKey
 from rapid.stores.results.due_schema import DueWork

@@ -24,11 +24,11 @@ from sky_raws import CAMERA_NAME, add_noise
 from slow_bucket import BUCKET, make_notification
 from whole_system import wait_until_idle
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import EventKind, WorkerSpec
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.fits_cards import card
 from rapid.definitions.exposure.naming import raw_key
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import EventKind, WorkerSpec
 from rapid.stores.products.naming import detector_key
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorResult

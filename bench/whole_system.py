@@ -15,11 +15,11 @@ import psutil
 from sky_raws import CAMERA_NAME, SharedPixelRaws
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.naming import raw_key
 from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, Event, EventKind
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor

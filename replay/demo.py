@@ -31,13 +31,13 @@ from payloads.verdict.verdict import Judgement, Verdict
 from rapid.base.text.plain_text import get_raw_stdout
 from rapid.base.text.plurals import pluralize
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import JobQueue
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.purpose import find_purpose, find_series
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, StoreError
 from rapid.head.calibs.decide import MIN_SEQUENCE_LENGTH
+from rapid.job_queue.client import JobQueue
 from rapid.judging.hindsight import judge_whole_night
 from rapid.reports.page import render_report
 from rapid.reports.report import night_report

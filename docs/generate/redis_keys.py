@@ -1,6 +1,6 @@
 """List the keys that the roles keep in Redis."""
 
-from rapid.board.dispatch.keys import render_keys
+from rapid.job_queue.keys import render_keys
 
 
 def render() -> str:

@@ -34,8 +34,8 @@ def acl(
     Then start the server with --aclfile users.acl, and each role with its own user in the URL:
     RAPID_REDIS_URL=redis://rapid-worker:PASSWORD@host:6379/0
     """
-    from rapid.board.dispatch.users import NEIGHBOURS, ROLES, read_acl_rules, render_users
     from rapid.definitions.camera.store import load_camera
+    from rapid.job_queue.users import NEIGHBOURS, ROLES, read_acl_rules, render_users
     from rapid.system.settings import make_settings
 
     selected_roles = [*(roles or ROLES), *([NEIGHBOURS] if has_neighbours else [])]

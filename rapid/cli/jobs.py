@@ -22,7 +22,7 @@ def failed(
     limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 50,
 ) -> None:
     """List failed jobs, newest first, and then those that wait for another attempt."""
-    from rapid.board.dispatch.redo import list_delayed_jobs
+    from rapid.job_queue.redo import list_delayed_jobs
 
     jobs = job_queue.dead_letters(limit)
 
@@ -64,8 +64,8 @@ def discard(job_queue: OpenJobQueue, job_id: JobId) -> None:
 
 
 def _discard_open_jobs(job_queue: Any, job_id: str) -> int:
-    from rapid.board.dispatch.models import BatchKey
-    from rapid.board.dispatch.redo import discard_jobs
+    from rapid.job_queue.models import BatchKey
+    from rapid.job_queue.redo import discard_jobs
 
     batch_id, _, detector = job_id.rpartition(".") if job_id.count(".") > 2 else (job_id, "", "")
     try:

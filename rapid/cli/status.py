@@ -45,7 +45,7 @@ def _load_detector_names(camera: str | None) -> dict[int, str]:
 def _read_measured_fraction(job_queue: Any, batch_state: Any) -> object:
     """Return the fraction of a batch's rows that was measured, from its results so far or else from its summary."""
     from payloads.focal_plane.statistics import focal_plane_metrics
-    from rapid.board.dispatch.verdicts import read_summary_event
+    from rapid.job_queue.verdicts import read_summary_event
 
     if batch_state.metrics or not batch_state.version:
         return focal_plane_metrics(batch_state.metrics).get("measured_fraction")
@@ -59,12 +59,12 @@ def _read_newest_exposure(job_queue: Any, kept_detectors: frozenset[int] = froze
     The ``kept_detectors`` have a stored result, whatever the job queue says of their last job.
     """
     from payloads.verdict.verdict import UnmeasuredCode
-    from rapid.board.dispatch.commands import MAX_RECENT
-    from rapid.board.dispatch.verdicts import read_last_verdict
     from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
     from rapid.definitions.exposure.names import name_exposure
     from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
     from rapid.definitions.exposure.stored_metadata import StoredMetadata
+    from rapid.job_queue.commands import MAX_RECENT
+    from rapid.job_queue.verdicts import read_last_verdict
 
     batch_states = [job_queue.state(key) for key in job_queue.newest()]
     batch_state = max(filter(None, batch_states), key=lambda batch: len(batch.expected), default=None)
@@ -180,9 +180,9 @@ def _begin_in_lower_case(sentence: str) -> str:
 def _describe_findings(job_queue: Any, due: dict[int, str | None]) -> list[str]:
     """Return the findings, and any further reason why jobs wait. ``due`` has the error of each due night."""
     from rapid.base.runtime.progress import Stage, StageReport
-    from rapid.board.dispatch.waiting import explain_waiting_jobs
     from rapid.board.health.findings import FindingKind, describe_due_night
     from rapid.board.health.reader import read_findings
+    from rapid.job_queue.waiting import explain_waiting_jobs
 
     nights = [StageReport(Stage.SETTLING, 0.0, error=describe_due_night(day, why)) for day, why in due.items() if why]
     camera_note = f" This is the job queue of {job_queue.instrument}; use --camera to select another camera."
@@ -197,9 +197,9 @@ def _describe_findings(job_queue: Any, due: dict[int, str | None]) -> list[str]:
 
 def _find_causes_of_delay(job_queue: Any, due: dict[int, str | None]) -> list[str]:
     """Return what holds up the work: the findings, failed jobs and quarantined raws."""
-    from rapid.board.dispatch.waiting import MAX_ERRORS_SHOWN, list_newly_quarantined
     from rapid.definitions.exposure.detector_files import split_uri
     from rapid.errors import WrongCameraError
+    from rapid.job_queue.waiting import MAX_ERRORS_SHOWN, list_newly_quarantined
 
     status = job_queue.status()
     lines = _describe_findings(job_queue, due)

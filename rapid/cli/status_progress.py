@@ -6,8 +6,6 @@ from collections import Counter
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 
-from rapid.board.dispatch.commands import MAX_RECENT
-from rapid.board.dispatch.waiting import explain_waiting_jobs
 from rapid.board.health.reader import read_findings
 from rapid.board.requests.models import PROMPT
 from rapid.cli.exposure_names import resolve_exposures
@@ -21,6 +19,8 @@ from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.names import name_exposure
 from rapid.definitions.exposure.skipped_detectors import describe_measured_rows
 from rapid.errors import NotFoundError
+from rapid.job_queue.commands import MAX_RECENT
+from rapid.job_queue.waiting import explain_waiting_jobs
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.raw_locator import RawLocator

@@ -19,9 +19,9 @@ from rapid.cli.shared_options import OpenedBy
 from rapid.errors import RapidError, StoreError
 
 if TYPE_CHECKING:
-    from rapid.board.dispatch.board import JobQueue
     from rapid.client import RapidClient
     from rapid.definitions.camera.models import Camera
+    from rapid.job_queue.client import JobQueue
     from rapid.stores.results.store import ResultsStore
     from rapid.system.settings import RoleSettings
 
@@ -69,7 +69,7 @@ class Stores:
     @cached_property
     def job_queue(self) -> "JobQueue":
         """The camera's job queue."""
-        from rapid.board.dispatch.board import JobQueue
+        from rapid.job_queue.client import JobQueue
 
         return JobQueue(self.settings.redis_url, self.camera.name, outage_s=CONNECT_TIMEOUT_S)
 
@@ -93,7 +93,7 @@ class Stores:
 
         ``kind`` is the value of an `EventKind`, and ``what`` names the action, such as "excluded".
         """
-        from rapid.board.dispatch.models import EventKind
+        from rapid.job_queue.models import EventKind
 
         if self.is_stopped:
             return
@@ -137,9 +137,9 @@ def open_job_queue(
     camera: CameraName = None, redis: RedisUrlOption = None, data: DataFolderOption = None
 ) -> "JobQueue":
     """Return a camera's job queue. The camera's definition is not needed if roles are already using that queue."""
-    from rapid.board.dispatch.board import JobQueue
     from rapid.definitions.camera.store import camera_name
     from rapid.errors import NotFoundError
+    from rapid.job_queue.client import JobQueue
     from rapid.system.settings import make_settings
 
     settings = make_settings(camera=camera, redis_url=redis, data=data)

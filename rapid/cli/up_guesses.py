@@ -13,13 +13,13 @@ from payloads.raw.camera_samples import merged_header, read_image_type
 from rapid.base.runtime.atomic_files import write_atomically
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.site_files import list_yaml_files, read_yaml
-from rapid.board.dispatch.models import Event, EventKind
 from rapid.cli.camera_new import choose_raws, find_raws, scan_headers, write_new_camera
 from rapid.cli.stores import Stores
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.processed_files import find_origin, repeats_light
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.errors import NOT_A_RAW_CODES, RapidError
+from rapid.job_queue.models import Event, EventKind
 from rapid.system.running_system import CAMERAS_FOLDER
 
 POLL_INTERVAL_S = 1.0

@@ -66,7 +66,7 @@ def check_definitions(settings: "RoleSettings") -> None:
 
 def prepare_stores(settings: "RoleSettings", folders: list[Path], *, pings_redis: bool) -> None:
     """Make the folders of the raws, save the camera's definition, and check Redis and the Butler."""
-    from rapid.board.dispatch.board import JobQueue
+    from rapid.job_queue.client import JobQueue
     from rapid.system.camera_definitions import save_definition
     from rapid.system.ingest import check_ingest
     from rapid.system.role_settings import needs_ingest

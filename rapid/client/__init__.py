@@ -20,11 +20,6 @@ from pydantic import BaseModel
 
 from payloads.verdict.verdict import ExposureVerdict
 from rapid.base.text.json_text import replace_numpy_values
-from rapid.board.dispatch.connection import AsyncConnection, BlockingConnection
-from rapid.board.dispatch.marked_positions import MarkedPosition, wait_for_position
-from rapid.board.dispatch.operation import AsyncClient, AsyncSession, BlockingClient, BlockingSession, operation
-from rapid.board.dispatch.redis_operation import Command, RedisOperation, with_retries
-from rapid.board.dispatch.verdicts import wait_for_verdict
 from rapid.board.requests.answers import AmpTest, AnalysisAnswer, CalibAnswer, ExposureAnswer, RedoAnswer, RequestAnswer
 from rapid.board.requests.commands import RequestCommands
 from rapid.board.requests.message import read_range
@@ -34,6 +29,11 @@ from rapid.board.requests.selection import KINDS
 from rapid.board.requests.store import AsyncRequestQueue, RequestQueue
 from rapid.board.requests.time_span import LAST_HALF_HOUR
 from rapid.errors import BadRequestError, NotFoundError, RapidError
+from rapid.job_queue.connection import AsyncConnection, BlockingConnection
+from rapid.job_queue.marked_positions import MarkedPosition, wait_for_position
+from rapid.job_queue.operation import AsyncClient, AsyncSession, BlockingClient, BlockingSession, operation
+from rapid.job_queue.redis_operation import Command, RedisOperation, with_retries
+from rapid.job_queue.verdicts import wait_for_verdict
 
 __all__ = [
     "AmpTest",

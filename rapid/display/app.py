@@ -24,7 +24,6 @@ from rapid.board.campaign.listings import open_listing
 from rapid.board.campaign.named_exposures import ExposureLookup
 from rapid.board.campaign.plan import Listing
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.models import Camera
@@ -80,6 +79,7 @@ from rapid.display.settings import DisplaySettings
 from rapid.display.site import CameraRouter, make_other_camera_settings
 from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.products.store import open_products
 from rapid.stores.results.store import ResultsStore, open_results
 

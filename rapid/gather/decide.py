@@ -4,9 +4,9 @@ The job queue decides when a summary is due: when every detector has a final sta
 """
 
 from payloads.focal_plane.statistics import focal_plane_metrics
-from rapid.board.dispatch.models import GatherJob
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.job_queue.models import GatherJob
 from rapid.stores.results.models import DetectorState, ExposureSummary, GatherReason
 
 COMPLETE_STATES = frozenset({DetectorState.FINISHED, DetectorState.EXCLUDED, DetectorState.SUPERSEDED})

@@ -8,11 +8,11 @@ from collections.abc import Iterable, Iterator
 
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, Event, EventKind
-from rapid.board.dispatch.replies import parse_key
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.pipeline_kinds import JobKind
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, Event, EventKind
+from rapid.job_queue.replies import parse_key
 from rapid.stores.results.recent_results import RecentResults
 
 MIN_RESULTS_PER_READ = 16

@@ -6,8 +6,8 @@ therefore also includes the stored results that the queue no longer lists. Those
 
 from collections.abc import Sequence
 
-from rapid.board.dispatch.models import GatherJob
 from rapid.definitions.exposure.times import as_utc
+from rapid.job_queue.models import GatherJob
 from rapid.stores.results.models import (
     NOT_REDONE,
     UNSETTLED,

@@ -23,12 +23,12 @@ from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.base.runtime.tasks import run_unless_set
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.definitions.exposure.ids import chronological_key
 from rapid.documents import from_attributes
 from rapid.errors import Retry, StoreError
 from rapid.gather.plot_messages import PLOTS_DURATION_KEY, NightTask, PlotProcessResponse, PlotProcessTask, PlotTask
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, EventKind
 from rapid.stores.nightlog.night import compact_summary
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.night import iter_summaries

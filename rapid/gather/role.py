@@ -15,10 +15,6 @@ from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.progress import Progress, Stage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set, wait_for_first
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, EventKind, GatherJob
-from rapid.board.dispatch.settings import GATHER_LEASE_MS
-from rapid.board.dispatch.verdicts import make_revision_data
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
@@ -33,6 +29,10 @@ from rapid.gather.summary_maker import SummaryMaker, SummaryStep
 from rapid.gather.sweep import SWEEP_POINTS_PRODUCT, add_donut_pair, add_focus_sweep
 from rapid.gather.visit_pipeline import find_fit_time_limit_s
 from rapid.gather.wavefront import find_later_partners
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, EventKind, GatherJob
+from rapid.job_queue.settings import GATHER_LEASE_MS
+from rapid.job_queue.verdicts import make_revision_data
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore

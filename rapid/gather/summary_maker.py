@@ -15,7 +15,6 @@ from payloads.focal_plane.field import field_metrics
 from payloads.focal_plane.sky_angles import moon_metrics, sky_brightness
 from payloads.measured import FAILURE_PREFIX
 from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
-from rapid.board.dispatch.models import PROMPT, GatherJob
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
@@ -26,6 +25,7 @@ from rapid.gather.decide import summarise
 from rapid.gather.kept_results import find_unchanged, keep_marks, keep_results
 from rapid.gather.mosaics import add_mosaics, add_pending_mosaics, is_slow_to_draw
 from rapid.gather.verdict import add_verdict
+from rapid.job_queue.models import PROMPT, GatherJob
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.afterburner import without_afterburner

@@ -3,7 +3,6 @@
 from dataclasses import dataclass
 from typing import Any
 
-from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import Pipeline
@@ -11,6 +10,7 @@ from rapid.head.batch_plans import BatchPlan
 from rapid.head.batch_tracker import StoredBatch
 from rapid.head.decide import ProcessingChoice
 from rapid.head.exposures import ArrivingExposure
+from rapid.job_queue.models import BatchKey, BatchSpec
 from rapid.stores.exclusions.decide import merge_config
 from rapid.stores.results.raw_changes import REVISION_KEY, RawChanges
 

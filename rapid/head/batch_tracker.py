@@ -10,12 +10,12 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, Event, EventKind, PostReceipt, Priority
-from rapid.board.dispatch.redo import RedoSkipped, redo
-from rapid.board.dispatch.replies import EXPIRED_CODE
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import Pipeline, PipelineRegistry
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, Event, EventKind, PostReceipt, Priority
+from rapid.job_queue.redo import RedoSkipped, redo
+from rapid.job_queue.replies import EXPIRED_CODE
 from rapid.stores.exclusions.decide import ExcludedComponents, merge_config
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar

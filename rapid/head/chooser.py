@@ -12,8 +12,6 @@ from typing import Any, Protocol
 import structlog
 
 from rapid.board.control.models import ControlDocument, ControlState
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import PoolLoad
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.strips import measured_fraction
 from rapid.definitions.exposure.ids import chronological_key
@@ -35,6 +33,8 @@ from rapid.head.decide import (
     make_choice,
     relative_job_time,
 )
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import PoolLoad
 
 log = structlog.get_logger()
 

@@ -13,12 +13,12 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from rapid.board.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
-from rapid.board.dispatch.models import PoolLoad
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.patterns import PatternError, parse_pattern
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.head.batch_plans import WAVEFRONT_PIPELINE_KEY
+from rapid.job_queue.models import PoolLoad
 
 N_CADENCE_INTERVALS = 9
 """Number of intervals between exposures whose median is the cadence."""

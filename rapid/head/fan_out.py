@@ -14,8 +14,6 @@ import structlog
 
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.progress import Progress, Stage
-from rapid.board.dispatch.models import WITHDRAWN_KEY, BatchKey, BatchSpec, EventKind, PostReceipt
-from rapid.board.dispatch.redo import remove_outdated_batch
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.ids import chronological_key
@@ -37,6 +35,8 @@ from rapid.head.quarantine import Quarantine
 from rapid.head.raw_update import RawUpdate
 from rapid.head.requests.open_requests import OpenRequests
 from rapid.head.retake_notes import RetakeNotes
+from rapid.job_queue.models import WITHDRAWN_KEY, BatchKey, BatchSpec, EventKind, PostReceipt
+from rapid.job_queue.redo import remove_outdated_batch
 from rapid.outside.arrival.arrival_filter import format_uri, make_quarantine
 from rapid.outside.arrival.models import (
     Arrival,

@@ -6,8 +6,6 @@ from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
 from rapid.errors import (
@@ -19,6 +17,8 @@ from rapid.errors import (
 )
 from rapid.head.exposures import ArrivingExposure, RecentExposures
 from rapid.head.metrics import HeadMetrics
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, EventKind
 from rapid.outside.arrival.models import RawHeader, RawQuarantined
 from rapid.stores.results.models import MAX_REASON_LENGTH, DetectorState, QuarantineRecord
 from rapid.stores.results.store import ResultsStore

@@ -6,10 +6,10 @@ from datetime import UTC, datetime
 import structlog
 
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import BadRecordError, NotFoundError, RefusedError
 from rapid.head.batch_tracker import BatchTracker
+from rapid.job_queue.models import EventKind
 from rapid.stores.nightlog.store import NightLog
 
 log = structlog.get_logger()

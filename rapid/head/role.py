@@ -17,10 +17,6 @@ from rapid.base.runtime.progress import Stage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.address_watch import count_moves
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.data_loss import read_data_id, record_data_loss
-from rapid.board.dispatch.leadership import Leadership
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.errors import RefusedError, StoreError
@@ -33,6 +29,10 @@ from rapid.head.fan_out import MAX_BACKOFF_S, FanOut
 from rapid.head.metrics import HeadMetrics
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.head.services.registry import SERVICES
+from rapid.job_queue.address_watch import count_moves
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.data_loss import read_data_id, record_data_loss
+from rapid.job_queue.leadership import Leadership
 from rapid.stores.results.newest import read_latest_summaries
 from rapid.stores.results.store import ResultsStore
 

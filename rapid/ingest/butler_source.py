@@ -14,11 +14,11 @@ import structlog
 
 from rapid.base.runtime.backoff import backoff_delay
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, NotFoundError, RapidError, RawError, StoreError
 from rapid.ingest import store
 from rapid.ingest.inspect_raw import inspect_raw
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_quarantine
 from rapid.outside.arrival.models import Arrival, RawHeader, RawVersion
 from rapid.outside.butler.lazy_import import close_butler, daf_butler

@@ -16,12 +16,12 @@ from pydantic import ValidationError
 from rapid.base.http.access import extract_secret, make_wrong_secret_error
 from rapid.base.http.body_limit import read_request_body
 from rapid.base.text.json_text import describe_json_error, load_json
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from rapid.ingest import store
 from rapid.ingest.files import FileRule, find_rule
 from rapid.ingest.models import KafkaRecord
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.bucket import notify_buckets
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.notification import MAX_BODY_BYTES, NotificationReceipt, ObjectCreated, parse_notification

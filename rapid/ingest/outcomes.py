@@ -10,13 +10,13 @@ from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from rapid.ingest import store
 from rapid.ingest.butler_writer import IngestOutcome
 from rapid.ingest.metrics import IngestMetrics
 from rapid.ingest.models import FailedFileRecord, FinalState, IngestedMessage, IngestItem
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.models import RawQuarantined
 
 log = structlog.get_logger()

@@ -20,7 +20,6 @@ from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.progress import Stage
 from rapid.base.runtime.tasks import cancel, wait_for_first
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
 from rapid.ingest import store
@@ -32,6 +31,7 @@ from rapid.ingest.models import FinalState, IngestItem, IngestStatus
 from rapid.ingest.other_files import NonRawFileSource
 from rapid.ingest.outcomes import OutcomeRecorder
 from rapid.ingest.sources import RawSource, follow_source, read_list
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.redaction import hide_known_secrets
 
 log = structlog.get_logger()

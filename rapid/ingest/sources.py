@@ -7,10 +7,10 @@ from typing import Protocol
 
 import structlog
 
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.ingest import store
 from rapid.ingest.inbox import IngestQueue
 from rapid.ingest.models import FailedFileRecord, IngestItem, QueueEntry
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.models import Arrival, RawArrived, RawQuarantined
 
 log = structlog.get_logger()

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 
 from pydantic import ValidationError
 
-from rapid.board.dispatch.redis_operation import Command, RedisOperation, decode_pairs, follow_stream, read_newest_id
 from rapid.ingest.models import FailedFileRecord, IngestedMessage, IngestStatus
+from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs, follow_stream, read_newest_id
 
 QUEUE_KEY = "ingest_queue"
 CLAIMED_KEY_PREFIX = "ingest_taken:"

@@ -2,8 +2,8 @@
 
 import asyncio
 
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.ingest import store
+from rapid.job_queue.client import AsyncJobQueue
 
 
 async def wait_for_ingested(

@@ -15,13 +15,13 @@ import structlog
 
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.threads import in_thread
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.publishing.store import has_active_publisher
 from rapid.board.requests.models import RequestSpec, RequestState
 from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST, PushedList, read_pushed, read_unread
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import BadRequestError, RapidError
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.publish.active_optics import ActiveOptics, list_corners
 
 log = structlog.get_logger()

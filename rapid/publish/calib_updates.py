@@ -10,9 +10,9 @@ import structlog
 
 from rapid.base.runtime.backoff import pause
 from rapid.base.runtime.threads import in_thread
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.times import leap_seconds
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import EventKind
 from rapid.outside.butler.calib_import import CalibFollower
 from rapid.publish.metrics import PublishMetrics
 

@@ -9,8 +9,8 @@ from datetime import timedelta
 from pathlib import Path
 
 from rapid.base.runtime.threads import in_thread
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.publishing.store import get_marks
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.publish.delivery import DeliveryCheckpoint
 from rapid.stores.results.store import ResultsStore
 

@@ -19,15 +19,15 @@ from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import background_tasks, cancel, run_unless_set, wait_for_first
 from rapid.base.runtime.threads import in_thread
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.leadership import Leadership
-from rapid.board.dispatch.models import PROMPT, BatchKey, BatchState, Event, EventKind
 from rapid.board.publishing.status import DestinationStatus, PublishStatus, SentRow
 from rapid.board.publishing.store import put_sent, put_status
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.errors import RapidError, StoreError
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.leadership import Leadership
+from rapid.job_queue.models import PROMPT, BatchKey, BatchState, Event, EventKind
 from rapid.publish.destinations import RowSink
 from rapid.publish.failing_destinations import report_failures
 from rapid.publish.metrics import PublishMetrics

@@ -12,12 +12,12 @@ import tempfile
 from pathlib import Path
 
 from rapid.base.runtime.atomic_files import write_atomically
-from rapid.board.dispatch import keys
-from rapid.board.dispatch.connection import BlockingConnection
-from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.definitions.camera.names import validate_camera_name
 from rapid.definitions.camera.store import portable_definition
 from rapid.errors import ConfigurationError, StoreError
+from rapid.job_queue import keys
+from rapid.job_queue.connection import BlockingConnection
+from rapid.job_queue.redis_operation import Command, RedisOperation
 from rapid.system.running_system import CAMERAS_FOLDER, IMPORTED_DEFINITIONS, check_data_folder
 
 REDIS_TIMEOUT_S = 3.0

@@ -15,11 +15,11 @@ from rapid.base.http.health import HealthChecks, make_health_app, serve_app
 from rapid.base.text.known_names import find_misspelled
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
-from rapid.board.dispatch.address_watch import watch_address
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, RapidError
+from rapid.job_queue.address_watch import watch_address
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey
 from rapid.system.cluster.api import Cluster
 from rapid.system.cluster.elastic import QueueLoad, ScalingController, ScalingDecider, ScalingPolicy
 from rapid.system.cluster.lost_nodes import remove_lost_pods

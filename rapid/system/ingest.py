@@ -6,11 +6,11 @@ from concurrent.futures import CancelledError
 from typing import TYPE_CHECKING
 
 from rapid.base.text.locations import split_locations
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.errors import ConfigurationError, Store, StoreError
 from rapid.ingest.decide import RetryPolicy
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.butler.lazy_import import daf_butler
 from rapid.outside.kafka.models import parse_kafka
 from rapid.system.camera import load_and_register_camera

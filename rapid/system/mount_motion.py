@@ -4,10 +4,10 @@ import asyncio
 
 import structlog
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, EventKind
-from rapid.board.dispatch.verdicts import make_revision_data
 from rapid.config import read_table
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, EventKind
+from rapid.job_queue.verdicts import make_revision_data
 from rapid.outside.telemetry.models import TelemetryConfig
 from rapid.publish.mount_motion import MountMotionDestination
 from rapid.stores.products.store import open_products

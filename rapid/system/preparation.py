@@ -5,9 +5,9 @@ import time
 from collections.abc import Callable
 
 from payloads.kernel import progress, store
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import JobQueueStatus
 from rapid.errors import StoreError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import JobQueueStatus
 from rapid.system.first_compilation import MAX_KERNELS_AT_FIRST_RUN, run_second_compiler
 
 POLL_S = 1.0

@@ -10,15 +10,15 @@ from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.plugins import DESTINATIONS, list_entry_points
 from rapid.base.runtime.tasks import background_tasks
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.leadership import Leadership
-from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.publishing.status import PublishStatus
 from rapid.board.publishing.store import get_status
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, RapidError
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.leadership import Leadership
+from rapid.job_queue.models import BatchKey, EventKind
 from rapid.publish.delivery import ResultsDestination, close_destination, offer_night
 from rapid.publish.former_queues import LegacyQueues
 from rapid.publish.metrics import PublishMetrics
@@ -248,7 +248,7 @@ async def _follow_exposure_log(
     """Copy the observatory's exposure log to the summaries until cancelled; return at once if none is configured."""
     if not settings.exposure_log:
         return
-    from rapid.board.dispatch.verdicts import make_revision_data
+    from rapid.job_queue.verdicts import make_revision_data
     from rapid.publish.exposure_log import ExposureLog
 
     async def announce(summary: ExposureSummary) -> None:

@@ -8,9 +8,9 @@ from prometheus_client import REGISTRY
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import JobQueueStatus
 from rapid.board.health.reader import Health, HealthReader
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import JobQueueStatus
 
 REDIS_TIMEOUT_S = 1.8
 """Timeout for Redis [s], which is shorter than that of a scrape."""

@@ -9,12 +9,12 @@ import structlog
 from rapid.base.runtime.progress import Progress, Stage, StageReport, list_progress, list_reports
 from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.base.runtime.store_probe import StoreProbe
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.connection import AsyncConnection
-from rapid.board.dispatch.redis_errors import is_not_permitted
 from rapid.board.health.findings import MIN_FAILING_S, Finding, is_fault, list_findings
 from rapid.board.health.reports import REPORT_TTL_S, check_writes, put_reports
 from rapid.errors import Store, StoreError
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.connection import AsyncConnection
+from rapid.job_queue.redis_errors import is_not_permitted
 
 log = structlog.get_logger()
 

@@ -12,9 +12,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from rapid.base.runtime.tasks import background_tasks, run_unless_set
-from rapid.board.dispatch.address_watch import watch_address
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import WorkerSpec
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -22,6 +19,9 @@ from rapid.definitions.sky_folder import GAIA_FOLDER
 from rapid.display.settings import DisplaySettings
 from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError, Store
+from rapid.job_queue.address_watch import watch_address
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import WorkerSpec
 from rapid.stores.results.store import ResultsStore
 from rapid.system.camera import load_and_register_camera
 from rapid.system.limit_files import check_requirements, check_thresholds

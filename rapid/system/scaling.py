@@ -12,9 +12,9 @@ from datetime import UTC, datetime
 import structlog
 
 from rapid.base.text.plurals import pluralize
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind
 from rapid.errors import RapidError, StoreError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.orders.models import OrderKind, OrderState, SupervisorRecord
 from rapid.stores.results.orders.store import ClusterOrderStore
 from rapid.stores.results.store import open_results

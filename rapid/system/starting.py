@@ -14,9 +14,9 @@ from rapid.base.runtime.progress import Stage
 from rapid.base.runtime.stack_dumps import dump_stacks_on_signal
 from rapid.base.runtime.store_probe import StoreProbe, exit_if_store_is_unresponsive
 from rapid.base.runtime.tasks import background_tasks
-from rapid.board.dispatch.address_watch import watch_address
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import StoreError
+from rapid.job_queue.address_watch import watch_address
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.system.camera import load_and_register_camera
 from rapid.system.role_monitor import RoleMonitor
 from rapid.system.settings import RoleSettings

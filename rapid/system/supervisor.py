@@ -25,9 +25,9 @@ from rapid.base.runtime.descendants import kill_descendants, kill_group
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.process_start import is_starting
 from rapid.base.runtime.standby import Command, Standby, can_fork, fork_standbys, release_standbys, take_standby
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import StoreError
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.system.pools import find_dedicated_pools, list_general_pools
 from rapid.system.role_settings import has_destinations, needs_ingest
 from rapid.system.running_system import remember_requirements

@@ -5,10 +5,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from payloads.plugin import Frame
-from rapid.board.dispatch.models import PROMPT, Job
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
 from rapid.errors import PayloadRetryError
+from rapid.job_queue.models import PROMPT, Job
 from rapid.stores.calibs.store import CalibStore, PinnedCalibs
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore

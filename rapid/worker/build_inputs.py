@@ -3,10 +3,10 @@
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
-from rapid.board.dispatch.models import Job
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import PayloadError
+from rapid.job_queue.models import Job
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import DetectorResult, DetectorState

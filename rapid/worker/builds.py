@@ -5,13 +5,13 @@ from dataclasses import dataclass
 from functools import partial
 
 from payloads.plugin import EXCLUDED, CalibsWithReplacement, Frame
-from rapid.board.dispatch.models import PROMPT, Job
 from rapid.definitions.calib_kinds import GAINS
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.errors import PayloadError
+from rapid.job_queue.models import PROMPT, Job
 from rapid.outside.arrival.raw_locator import RawLocator
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore

@@ -29,7 +29,6 @@ from payloads.kernel import watch_compilations
 from rapid.base.runtime.descendants import end_new_descendants
 from rapid.base.runtime.line_process import open_reply_pipe
 from rapid.base.runtime.scratch import prefer_scratch_folder
-from rapid.board.dispatch.models import PROMPT, Job
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import Pipeline
@@ -40,6 +39,7 @@ from rapid.errors import (
     PayloadError,
     RapidError,
 )
+from rapid.job_queue.models import PROMPT, Job
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
 from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.engine import limit_postgresql_waits

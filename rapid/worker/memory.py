@@ -7,8 +7,8 @@ from collections.abc import Collection
 import psutil
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.worker_stats import report_worker
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.worker_stats import report_worker
 
 REPORT_INTERVAL_S = 10.0
 """Interval between reports [s]. Memory grows slowly, and at this rate 100 workers make only 10 Redis calls a second."""

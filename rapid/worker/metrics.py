@@ -2,7 +2,7 @@
 
 from prometheus_client import CollectorRegistry, Counter, Histogram
 
-from rapid.board.dispatch.models import Job
+from rapid.job_queue.models import Job
 from rapid.stores.results.models import DetectorResult
 
 DURATION_BUCKETS_S = (0.001, 0.01, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 30, 60, 120, 600)

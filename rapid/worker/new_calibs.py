@@ -8,12 +8,12 @@ import numpy as np
 from payloads.calib_packing import PackedCalib, pack_calib
 from payloads.isr.gains import list_applied_gains
 from payloads.plugin import EXCLUDED, CalibPlane, Frame
-from rapid.board.dispatch.models import PROMPT
 from rapid.definitions.calib_admission import COMPARED_KINDS, Standing
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.exposure.calib_keys import calib_key
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.errors import ConfigurationError, PayloadError
+from rapid.job_queue.models import PROMPT
 from rapid.stores.calibs.store import BuildOutcome, CalibStore
 from rapid.stores.results.models import POLICY, CalibRecord
 from rapid.stores.results.store import ResultsStore

@@ -10,9 +10,9 @@ import asyncio
 from collections import deque
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import Job, Order
 from rapid.errors import RapidError
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import Job, Order
 
 ORDER_TIMEOUT_S = 60.0
 """Timeout of one wait for an order [s]."""

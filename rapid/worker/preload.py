@@ -15,13 +15,13 @@ from datetime import UTC, datetime
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import WorkerSpec
-from rapid.board.dispatch.redis_operation import Command, RedisOperation, decode_pairs
 from rapid.board.next_visit import store
 from rapid.board.next_visit.models import NextVisit
 from rapid.definitions.camera.models import Camera
 from rapid.errors import RapidError
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import WorkerSpec
+from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs
 from rapid.worker.messages import Preload
 from rapid.worker.process import PayloadChild
 

@@ -7,8 +7,8 @@ import asyncio
 import json
 
 from rapid.base.runtime.line_process import ChildProcessFailedError, LineProcess
-from rapid.board.dispatch.models import Job
 from rapid.errors import PayloadRetryError
+from rapid.job_queue.models import Job
 from rapid.worker.messages import PRELOAD, ChildReply, ChildSettings, Preload
 
 MALLOC_SETTINGS = {"MALLOC_MMAP_THRESHOLD_": str(1 << 27), "MALLOC_TRIM_THRESHOLD_": str(1 << 28)}

@@ -3,11 +3,11 @@
 from dataclasses import replace
 from pathlib import Path
 
-from rapid.board.dispatch.models import PROMPT, Job
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline_kinds import JobKind
 from rapid.errors import NotFoundError, RapidError, StoreError
+from rapid.job_queue.models import PROMPT, Job
 from rapid.outside.arrival.raw_locator import KnownRaw, RawLocator, list_folders
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore

@@ -23,10 +23,10 @@ from rapid.base.runtime.progress import Progress, Stage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.base.runtime.tasks import cancel, run_unless_set, run_until_first_ends
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import PROMPT, Job, Priority, WorkerMode, WorkerSpec
 from rapid.definitions.camera.models import Camera
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import PROMPT, Job, Priority, WorkerMode, WorkerSpec
 from rapid.stores.results.afterburner import AfterburnerMergeError
 from rapid.stores.results.due_batches import DueBatchStore
 from rapid.stores.results.models import DetectorResult

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import redis
 
-from rapid.board.dispatch import keys
-from rapid.board.dispatch.models import BatchKey, Event, EventKind
+from rapid.job_queue import keys
+from rapid.job_queue.models import BatchKey, Event, EventKind
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from replay.checking.invariant_settling import STALL_S, find_unsettled_results
@@ -161,7 +161,7 @@ def _has_started_before(started: list[tuple[int, int, str, int]], exposure: int,
 
 
 def unknown_keys(url: str, camera: str) -> Iterator[str]:
-    """Yield violations of I6: every Redis key is declared, with its expiry, in `rapid.board.dispatch.keys`."""
+    """Yield violations of I6: every Redis key is declared, with its expiry, in `rapid.job_queue.keys`."""
     prefix = keys.prefix(camera)
     with redis.Redis.from_url(url) as client:
         for key_bytes in client.scan_iter(count=1000):

@@ -9,12 +9,12 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchState
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import AFTERBURNER_SUFFIX, Pipeline, base_pipeline_name
 from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.head.services.run_plans import RunLookup
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, BatchState
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
 from rapid.stores.results.raw_changes import REVISION_KEY

@@ -10,11 +10,11 @@ from pathlib import Path
 
 from astropy.io import fits
 
-from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.errors import NotFoundError
 from rapid.gather.sweep import SERIES_RESULTS
+from rapid.job_queue.models import BatchKey
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import detector_prefix, exposure_prefix
 from rapid.stores.results.models import DetectorResult

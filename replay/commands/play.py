@@ -222,8 +222,8 @@ def _connect_system(night: "Recording", redis: str | None, data: Path | None) ->
     if redis is None:
         return None
     from rapid.board.control.store import ControlStore
-    from rapid.board.dispatch.board import JobQueue
     from rapid.definitions.pipeline.store import default_pipeline_registry
+    from rapid.job_queue.client import JobQueue
     from rapid.stores.results.store import open_results
     from replay.playing.targets import SystemTarget
 

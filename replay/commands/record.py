@@ -177,8 +177,8 @@ def _read_job_queue_events(url: str, camera: str, notes: "CollectedNight") -> No
     """Read the events that the job queue still holds."""
     from datetime import UTC, datetime
 
-    from rapid.board.dispatch.board import JobQueue
     from rapid.board.next_visit import store as visits
+    from rapid.job_queue.client import JobQueue
     from replay.recording.announced_visits import read_announcements
 
     with JobQueue(url, camera, outage_s=5.0) as board:
@@ -196,7 +196,7 @@ def _read_job_queue_events(url: str, camera: str, notes: "CollectedNight") -> No
 async def _record_live(
     settings: "RoleSettings", camera: "Camera", *, day_obs: int | None, idle_s: float
 ) -> "CollectedNight":
-    from rapid.board.dispatch.board import AsyncJobQueue
+    from rapid.job_queue.client import AsyncJobQueue
     from replay.recording.live import LiveRecorder
 
     stop = asyncio.Event()

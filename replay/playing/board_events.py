@@ -8,10 +8,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.definitions.exposure.formats import parse_name
 from rapid.errors import StoreError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, Event, EventKind
 
 MAX_REPEATS = 20
 """Number of times that the same event counts as progress. A role that goes round in circles causes it for ever."""

@@ -7,14 +7,14 @@ the speed of the machine. So the head of a replay builds nothing, and the replay
 import asyncio
 from collections.abc import Callable, Collection
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import PROMPT, BatchKey
 from rapid.definitions.camera.models import Camera
 from rapid.head.calibs.builds import CalibBuilder
 from rapid.head.calibs.decide import choose_builds
 from rapid.head.calibs.late_calibs import is_prompt_sky_batch
 from rapid.head.calibs.planner import make_build_key
 from rapid.head.services.protocol import LeaderContext
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import PROMPT, BatchKey
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 from replay.recording.night_calibs import find_ended_sequences

@@ -7,8 +7,8 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from typing import Protocol
 
-from rapid.board.dispatch.board import JobQueue
 from rapid.errors import ConfigurationError, StoreError
+from rapid.job_queue.client import JobQueue
 from rapid.system.supervisor import Supervisor
 from replay.playing import processes
 from replay.playing.board_events import Milestone, QueueEventFollower, QueueEventHistory

@@ -3,7 +3,7 @@
 import time
 from dataclasses import dataclass, field
 
-from rapid.board.dispatch.models import BatchKey, Event, EventKind
+from rapid.job_queue.models import BatchKey, Event, EventKind
 
 
 @dataclass

@@ -4,12 +4,12 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any
 
 from rapid.board.control.models import SheddingPolicy
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import PROMPT, BatchKey
-from rapid.board.dispatch.redo import redo
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.store import is_calib_build_pipeline
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import PROMPT, BatchKey
+from rapid.job_queue.redo import redo
 from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.schema import exposure_exclusion
 from rapid.stores.results.store import ResultsStore

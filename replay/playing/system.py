@@ -13,14 +13,14 @@ from typing import Any, Self
 
 from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.requests.models import RequestRecord
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.exposure.detector_files import extract_file_name
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, RapidError, RawError, StoreError, UnreadableRawError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import Event, EventKind
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.store import open_results
 from rapid.system.camera import load_and_register_camera

@@ -15,12 +15,12 @@ from typing import Any, Protocol
 from urllib.parse import quote_plus
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import JobQueue
 from rapid.board.next_visit import store as visits
 from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
 from rapid.board.requests.store import RequestQueue
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
+from rapid.job_queue.client import JobQueue
 from rapid.stores.exclusions.models import ExcludedAlreadyError, ExclusionTarget
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.products.s3 import parse_store_url

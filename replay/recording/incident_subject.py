@@ -3,11 +3,11 @@
 import re
 from dataclasses import dataclass
 
-from rapid.board.dispatch.models import BatchKey
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.errors import ConfigurationError
+from rapid.job_queue.models import BatchKey
 
 EXPOSURE_ID_PATTERN = re.compile(r"[0-9]{9,16}")
 

@@ -6,10 +6,10 @@ from collections.abc import Callable
 from datetime import UTC, datetime
 
 from rapid.base.runtime.tasks import background_tasks, run_until_first_ends
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.next_visit import store as visits
 from rapid.definitions.camera.models import Camera
 from rapid.errors import StoreError
+from rapid.job_queue.client import AsyncJobQueue
 from replay.recording.announced_visits import read_announcements
 from replay.recording.arrivals import follow_arrivals
 from replay.recording.recorder import CollectedNight

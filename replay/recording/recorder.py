@@ -13,7 +13,6 @@ from typing import Any
 from pydantic import ValidationError
 
 from rapid.board.control.models import ControlState
-from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import RequestState
 from rapid.definitions.camera.models import Camera
@@ -22,6 +21,7 @@ from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.naming import raw_key
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import ConfigurationError, RapidError
+from rapid.job_queue.models import Event, EventKind
 from rapid.outside.arrival.source import read_raw
 from rapid.redaction import redact_document
 from rapid.stores.exclusions.store import ExclusionStore

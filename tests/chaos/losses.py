@@ -12,7 +12,7 @@ import pytest
 import redis
 from astropy.io import fits
 
-from rapid.board.dispatch.board import JobQueue
+from rapid.job_queue.client import JobQueue
 from rapid.stores.results.store import open_results
 from tests.compatibility.installation import open_installation
 from tests.support.fork_server import ForkedProcess, run_rapid

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import redis
 
-from rapid.board.dispatch.valkey import server_binary
+from rapid.job_queue.valkey import server_binary
 from rapid.stores.results.store import open_results
 from rapid.system.supervisor import Supervisor
 from rapid.system.supervisor_pipe import PIPE_VARIABLE

@@ -17,7 +17,7 @@ from types import TracebackType
 
 from kubernetes import client
 
-from rapid.board.dispatch.valkey import free_port
+from rapid.job_queue.valkey import free_port
 
 PROGRAMS = ("etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl")
 """`make test` gets them from conda-forge if it can."""

@@ -11,8 +11,8 @@ from pathlib import Path
 
 import psutil
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.store import open_results
 from rapid.system.cluster.models import Pod
 from tests.cluster.image_store import NEW

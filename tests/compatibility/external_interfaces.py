@@ -163,8 +163,8 @@ def list_entry_points() -> Iterator[str]:
 def list_keys() -> Iterator[str]:
     """Yield the Redis keys of the job queue, of RubinTV, and of the lists that observing scripts push to."""
     from rapid.board.control.rubintv_protocol import KNOWN_KEYS
-    from rapid.board.dispatch.keys import KEYS, prefix
     from rapid.board.requests.pushed import PUSHED_LISTS
+    from rapid.job_queue.keys import KEYS, prefix
     from rapid.publish.rubintv.cluster_status import STREAM_KEY_PREFIX
 
     yield from (f"{prefix('CAMERA')}{key.name} {key.type}" for key in KEYS)

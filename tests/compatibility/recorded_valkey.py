@@ -9,7 +9,7 @@ from pathlib import Path
 
 import redis
 
-from rapid.board.dispatch.keys import prefix
+from rapid.job_queue.keys import prefix
 
 RECORDING = "valkey.json"
 

@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 import redis
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.errors import StoreError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.results.store import open_results
 from tests.compatibility.earlier_programs import check_out
 from tests.season.messages import read_messages

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from payloads.verdict.causes import CauseKind
-from rapid.board.dispatch.board import JobQueue
+from rapid.job_queue.client import JobQueue
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.compatibility.archives import unpack

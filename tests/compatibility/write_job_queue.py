@@ -3,8 +3,8 @@
 import contextlib
 from pathlib import Path
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.compatibility.installation import CAMERA

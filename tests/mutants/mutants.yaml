@@ -2,17 +2,17 @@
 # why: the consequence of the bug. I1 to I9 are the invariants in docs/explanation/architecture.md.
 # nights: the nights that are replayed, in this order. With --thorough, all others follow.
 - name: completion is a counter
-  file: rapid/board/dispatch/lua/20_jobs.lua
+  file: rapid/job_queue/lua/20_jobs.lua
   find: "settled = settled + redis.call('SREM', P .. 'unsettled:' .. batch, unpack(detectors, from, math.min(from + 999, #detectors)))"
   replace: "settled = settled + #redis.call('SPOP', P .. 'unsettled:' .. batch, #detectors)"
   why: I4. Quarantined and failed detectors are no longer distinguished from finished ones.
   nights: [late_detectors, worker_massacre]
 - name: no fencing
-  file: rapid/board/dispatch/lua/20_jobs.lua
+  file: rapid/job_queue/lua/20_jobs.lua
   find: "if token == args[i + 1] and state == 'held' then"
   replace: "if state then"
   also:  # A worker that was frozen also checks its lease before it stores its result.
-    - file: rapid/board/dispatch/lua/20_jobs.lua
+    - file: rapid/job_queue/lua/20_jobs.lua
       find: |2
             if f[1] and state == 'held' and holder == id and token == args[i + 1] then
               redis.call('ZADD', c.P .. 'timers', c.now + lease_time(c, f[1]), 'L' .. args[i])
@@ -22,19 +22,19 @@
   why: I3. A worker whose lease has expired completes a job that was reassigned.
   nights: [worker_massacre]
 - name: no re-gather
-  file: rapid/board/dispatch/lua/00_base.lua
+  file: rapid/job_queue/lua/00_base.lua
   find: "return has_become_complete or has_awaited_raws\n    or "
   replace: "return false and "
   why: I4. Results that arrive after the summary are never shown.
   nights: [late_detectors]
 - name: gathered twice
-  file: rapid/board/dispatch/lua/40_gathers.lua
+  file: rapid/job_queue/lua/40_gathers.lua
   find: "local version = redis.call('HINCRBY', key, 'version', 1)"
   replace: "local version = redis.call('HINCRBY', key, 'version', 1)\n  if version == 1 then gather_at(c, batch, c.now) return version end"
   why: I4. An exposure is gathered again although nothing has changed.
   nights: [clean]
 - name: a dead worker's jobs stay with it
-  file: rapid/board/dispatch/lua/20_jobs.lua
+  file: rapid/job_queue/lua/20_jobs.lua
   find: "if held ~= 'held' or holder ~= id then"
   replace: "if true then"
   why: I7. Leases expire, but their jobs do not return to the queue.
@@ -50,7 +50,7 @@
   find: "if exposure.choice is None or"
   replace: "if True or"
   also:  # The job queue also keeps the control state that was chosen first.
-    - file: rapid/board/dispatch/lua/30_batches.lua
+    - file: rapid/job_queue/lua/30_batches.lua
       find: "local excluded, superseded = cjson.decode(args[7]), cjson.decode(args[8])"
       replace: "local excluded, superseded = cjson.decode(args[7]), cjson.decode(args[8])\n  redis.call('HSET', key, 'spec', args[2])"
   why: I9. A change made while an image is read out must wait for the next.

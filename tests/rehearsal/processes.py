@@ -18,7 +18,7 @@ import psutil
 import pytest
 import redis
 
-from rapid.board.dispatch.valkey import free_port, server_binary
+from rapid.job_queue.valkey import free_port, server_binary
 from tests.rehearsal.deployment import WAIT_S, Deployment
 from tests.rehearsal.observatory import Observatory
 from tests.support.waiting import wait_until

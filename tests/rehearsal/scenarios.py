@@ -22,10 +22,10 @@ import redis
 from astropy.io import fits
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import JobQueue
 from rapid.client import RapidClient
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.job_queue.client import JobQueue
 from rapid.publish.consdb_comparison import ConsDBReader
 from tests.cluster.nodes import GATEWAY, two_nodes
 from tests.integration.rapid.head.requests.real_ocps import SalIndex, start_ocps

@@ -15,11 +15,11 @@ from unittest import mock
 import redis
 from pydantic import BaseModel
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.board.requests.models import RequestRecord
 from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST, PushedList
 from rapid.board.requests.store import RequestQueue
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, EventKind
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from tests.support.fork_server import run_rapid

@@ -15,12 +15,12 @@ import redis
 import yaml
 from kubernetes.utils import parse_quantity
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerMode, WorkerSpec
 from rapid.board.requests.models import RequestState
 from rapid.board.requests.pushed import ACTIVE_OPTICS_LIST, answer_key
 from rapid.board.requests.store import RequestQueue
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, WorkerMode, WorkerSpec
 from tests.season.messages import read_messages
 
 VISITS_PER_NIGHT = 1000

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from rapid.base.http.http_client import HttpClient
-from rapid.board.dispatch.valkey import free_port
+from rapid.job_queue.valkey import free_port
 from tests.support.waiting import wait_until
 
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import redis
 
-from rapid.board.dispatch.valkey import free_port
+from rapid.job_queue.valkey import free_port
 from tests.support.failover import run_server
 from tests.support.waiting import wait_until
 

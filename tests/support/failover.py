@@ -8,7 +8,7 @@ from pathlib import Path
 
 import redis
 
-from rapid.board.dispatch.valkey import free_port, server_binary
+from rapid.job_queue.valkey import free_port, server_binary
 from tests.support.waiting import wait_until
 
 FAILOVER_TIMEOUTS_MS = {"down-after-milliseconds": 500, "failover-timeout": 5000}

@@ -36,7 +36,7 @@ from unittest import mock
 
 from rapid.base.runtime import standby
 from rapid.base.runtime.line_process import LineProcess
-from rapid.board.dispatch import valkey
+from rapid.job_queue import valkey
 from rapid.system.supervisor import Supervisor
 from tests.support.paths import ROOT
 from tests.support.waiting import async_wait_until, wait_until

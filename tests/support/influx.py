@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from rapid.board.dispatch.valkey import free_port
+from rapid.job_queue.valkey import free_port
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 CONFIG = """

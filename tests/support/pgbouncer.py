@@ -12,7 +12,7 @@ import psycopg
 import pytest
 import sqlalchemy as sa
 
-from rapid.board.dispatch.valkey import free_port
+from rapid.job_queue.valkey import free_port
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 POOL_SIZE = 3

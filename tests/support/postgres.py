@@ -11,7 +11,7 @@ from pathlib import Path
 import psutil
 import pytest
 
-from rapid.board.dispatch.valkey import free_port
+from rapid.job_queue.valkey import free_port
 from rapid.stores.results.engine import NEWEST_REVISION
 from tests.support.waiting import TIMEOUT_S
 

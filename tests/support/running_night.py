@@ -5,7 +5,7 @@ from collections.abc import Iterator
 
 import httpx
 
-from rapid.board.dispatch.valkey import free_port
+from rapid.job_queue.valkey import free_port
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from tests.support.fork_server import run_rapid

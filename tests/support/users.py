@@ -2,7 +2,7 @@
 
 import redis
 
-from rapid.board.dispatch.users import ROLES, render_users, user_name
+from rapid.job_queue.users import ROLES, render_users, user_name
 
 PASSWORDS = {role: f"the-{role}-has-a-long-password" for role in ROLES}
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import redis
 from redis.client import Monitor
 
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.valkey import EmbeddedValkey
 
 
 @contextmanager

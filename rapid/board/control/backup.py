@@ -13,8 +13,8 @@ from rapid.base.runtime.outage import Outage
 from rapid.board.control.decide import decide_restoration, make_repair_patch, reconstruct_states
 from rapid.board.control.models import ControlChange, ControlDocument, ControlState
 from rapid.board.control.store import MAX_LOG_ENTRIES, AsyncControlStore
-from rapid.board.dispatch.data_loss import record_data_loss
 from rapid.errors import RapidError, StoreError
+from rapid.job_queue.data_loss import record_data_loss
 from rapid.stores.results.control_log import ControlChangeRecord, ControlLog
 
 log = structlog.get_logger()

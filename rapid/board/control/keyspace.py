@@ -15,9 +15,9 @@ from redis.exceptions import RedisError
 
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.reply_timeout import reply_timeout
-from rapid.board.dispatch.address import list_clients, open_client, parse_redis_url
-from rapid.board.dispatch.address_watch import count_moves
 from rapid.errors import StoreError
+from rapid.job_queue.address import list_clients, open_client, parse_redis_url
+from rapid.job_queue.address_watch import count_moves
 
 log = structlog.get_logger()
 

@@ -10,11 +10,11 @@ from typing import Annotated, Any
 
 from pydantic import Field, field_serializer, field_validator, model_validator
 
-from rapid.board.dispatch.models import WorkerMode
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.patterns import PatternError, VisitMode, parse_pattern
 from rapid.documents import FrozenModel
+from rapid.job_queue.models import WorkerMode
 
 MAX_SAVED_PATTERNS = 200
 """Maximum number of saved patterns."""

@@ -29,10 +29,10 @@ from rapid.board.control.rubintv_protocol import (
 )
 from rapid.board.control.rules import as_patch
 from rapid.board.control.store import AsyncControlStore, BetweenPairError
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.redis_operation import Command, RedisOperation, is_on_cluster
-from rapid.board.dispatch.restart import order_restart
 from rapid.errors import ConfigurationError, RapidError, StoreError
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.redis_operation import Command, RedisOperation, is_on_cluster
+from rapid.job_queue.restart import order_restart
 
 log = structlog.get_logger()
 

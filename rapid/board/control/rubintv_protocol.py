@@ -15,12 +15,12 @@ from types import MappingProxyType
 from typing import Any
 
 from rapid.board.control.models import ControlState
-from rapid.board.dispatch.models import WorkerMode
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.patterns import VisitMode, parse_pattern
 from rapid.definitions.pipeline.models import PipelineRegistry, is_wavefront_pipeline
 from rapid.errors import ConfigurationError
+from rapid.job_queue.models import WorkerMode
 
 PREFIX = "RUBINTV_CONTROL_"
 READBACK = "_READBACK"

@@ -21,12 +21,16 @@ from rapid.board.control.rules import (
     patch_state,
     validate_state,
 )
-from rapid.board.dispatch import keys
-from rapid.board.dispatch.connection import AsyncConnection, BlockingConnection
-from rapid.board.dispatch.library import call_function, function_name
-from rapid.board.dispatch.models import EventKind
-from rapid.board.dispatch.operation import AsyncClient, BlockingClient, operation
-from rapid.board.dispatch.redis_operation import (
+from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.identifier_fields import using_camera
+from rapid.definitions.pipeline.models import PipelineRegistry
+from rapid.errors import ConfigurationError, RefusedError, StoreError
+from rapid.job_queue import keys
+from rapid.job_queue.connection import AsyncConnection, BlockingConnection
+from rapid.job_queue.library import call_function, function_name
+from rapid.job_queue.models import EventKind
+from rapid.job_queue.operation import AsyncClient, BlockingClient, operation
+from rapid.job_queue.redis_operation import (
     Command,
     RedisOperation,
     decode_pairs,
@@ -34,10 +38,6 @@ from rapid.board.dispatch.redis_operation import (
     read_newest_id,
     to_json,
 )
-from rapid.definitions.camera.models import Camera
-from rapid.definitions.exposure.identifier_fields import using_camera
-from rapid.definitions.pipeline.models import PipelineRegistry
-from rapid.errors import ConfigurationError, RefusedError, StoreError
 
 MAX_ATTEMPTS = 50
 """Maximum number of attempts of a change while others are changing the state at the same time."""

@@ -6,13 +6,13 @@ from dataclasses import dataclass
 
 from rapid.base.runtime.progress import Progress, Stage, StageReport, list_reports
 from rapid.base.runtime.reply_timeout import reply_timeout
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.connection import AsyncConnection
-from rapid.board.dispatch.keys import prefix
-from rapid.board.dispatch.redis_errors import is_not_permitted
 from rapid.board.health.findings import MIN_FAILING_S, Finding, list_findings
 from rapid.board.health.reports import WorkState, check_writes, read_work
 from rapid.errors import Store, StoreError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.connection import AsyncConnection
+from rapid.job_queue.keys import prefix
+from rapid.job_queue.redis_errors import is_not_permitted
 
 REDIS_TIMEOUT_S = 5.0
 MAX_READING_GAP_S = 30.0

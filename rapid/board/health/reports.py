@@ -8,10 +8,10 @@ from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
 
 from rapid.base.runtime.progress import Stage, StageReport
-from rapid.board.dispatch.library import call_function
-from rapid.board.dispatch.models import JobQueueStatus
-from rapid.board.dispatch.redis_operation import Command, RedisOperation, decode_pairs, to_json
-from rapid.board.dispatch.replies import decode_status
+from rapid.job_queue.library import call_function
+from rapid.job_queue.models import JobQueueStatus
+from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs, to_json
+from rapid.job_queue.replies import decode_status
 
 REPORT_TTL_S = 10
 """Time for which a report is valid. Processes repeat it three times within this time."""

@@ -5,10 +5,10 @@ from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.next_visit import store
 from rapid.board.next_visit.models import NextVisit, NextVisitCanceled, VisitState
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
+from rapid.job_queue.client import AsyncJobQueue
 
 log = structlog.get_logger()
 

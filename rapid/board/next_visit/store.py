@@ -14,8 +14,8 @@ from dataclasses import dataclass
 
 from pydantic import ValidationError
 
-from rapid.board.dispatch.redis_operation import Command, RedisOperation, decode_pairs, follow_stream, read_newest_id
 from rapid.board.next_visit.models import NextVisit
+from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs, follow_stream, read_newest_id
 
 STREAM_KEY = "visits"
 VISIT_PREFIX = "visit:"

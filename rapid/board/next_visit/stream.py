@@ -13,12 +13,12 @@ from pydantic import ValidationError
 
 from rapid.base.runtime.outage import Outage
 from rapid.base.text.validation_errors import format_first_error
-from rapid.board.dispatch.connection import AsyncConnection
-from rapid.board.dispatch.redis_operation import decode_pairs, follow_stream
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.models import LATE_ARRIVAL_MARGIN_S, NextVisit, is_for_camera
 from rapid.board.next_visit.store import MAX_BYTES
 from rapid.errors import ConfigurationError
+from rapid.job_queue.connection import AsyncConnection
+from rapid.job_queue.redis_operation import decode_pairs, follow_stream
 
 log = structlog.get_logger()
 

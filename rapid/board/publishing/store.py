@@ -5,8 +5,8 @@ from datetime import datetime
 
 from pydantic import ValidationError
 
-from rapid.board.dispatch.redis_operation import Command, RedisOperation, decode_pairs
 from rapid.board.publishing.status import PublishStatus, SentRow
+from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs
 
 STATUS_KEY = "publish_status"
 CHECKPOINTS_KEY = "publish_marks"

@@ -1,6 +1,6 @@
 """Operations on requests in Redis, independent of the connection.
 
-As in `rapid.board.dispatch.commands`, `RequestQueue` has each operation as a blocking method, and `AsyncRequestQueue` as a
+As in `rapid.job_queue.commands`, `RequestQueue` has each operation as a blocking method, and `AsyncRequestQueue` as a
 coroutine. Clients add to a stream, the *inbox*, and block on the stream of changes of their request. The active head (the
 scheduling process) reads the inbox as a consumer group, so that a newly elected head gets the entries that a dead one had
 read but not acknowledged. Nothing polls.
@@ -18,10 +18,6 @@ from typing import Any
 import pydantic_core
 from pydantic import ValidationError
 
-from rapid.board.dispatch import keys
-from rapid.board.dispatch.library import function_name
-from rapid.board.dispatch.operation import operation
-from rapid.board.dispatch.redis_operation import MAX_BLOCK_S, Command, RedisOperation, follow_stream, to_json
 from rapid.board.requests.errors import QueueFullError
 from rapid.board.requests.models import (
     PACKED_JSON_KEY,
@@ -35,6 +31,10 @@ from rapid.board.requests.models import (
 from rapid.board.requests.reading import MAX_BYTES, read_json
 from rapid.definitions.camera.names import canonical_name
 from rapid.errors import BadRequestError, NotFoundError, StoreError
+from rapid.job_queue import keys
+from rapid.job_queue.library import function_name
+from rapid.job_queue.operation import operation
+from rapid.job_queue.redis_operation import MAX_BLOCK_S, Command, RedisOperation, follow_stream, to_json
 
 MAX_INBOX = 1000
 """Maximum number of unread entries in the inbox."""

@@ -14,7 +14,6 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, model_validator
 
 from payloads.verdict.verdict import LimitedQuantity
-from rapid.board.dispatch.models import PROMPT as PROMPT
 from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.completion import OnMissing
 from rapid.board.requests.message import RequestModel, added_field
@@ -25,6 +24,7 @@ from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.models import CALIB_BUILD_PREFIX
 from rapid.definitions.pipeline.models import NAME as PIPELINE_NAME
 from rapid.documents import from_attributes
+from rapid.job_queue.models import PROMPT as PROMPT
 
 MAX_DEADLINE_S = 7 * 86400.0
 DEFAULT_DEADLINE_S = 3600.0

@@ -16,12 +16,12 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.board.requests.models import Combine, RequestSpec
 from rapid.board.requests.reading import read_json, read_spec
 from rapid.board.requests.selection import MAX_EXPOSURES
 from rapid.board.requests.time_span import LAST_HALF_HOUR
 from rapid.errors import BadRequestError
+from rapid.job_queue.redis_operation import Command, RedisOperation
 
 MAX_VALUE = 20_000
 """Maximum length of a pushed value, enough for a thousand ids."""

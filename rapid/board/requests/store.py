@@ -2,10 +2,10 @@
 
 from typing import Any
 
-from rapid.board.dispatch.connection import AsyncConnection, BlockingConnection
-from rapid.board.dispatch.operation import AsyncClient, BlockingClient
 from rapid.board.requests.commands import MAX_REFUSED_BYTES, RequestCommands
 from rapid.board.requests.models import RequestRecord
+from rapid.job_queue.connection import AsyncConnection, BlockingConnection
+from rapid.job_queue.operation import AsyncClient, BlockingClient
 
 __all__ = ["MAX_REFUSED_BYTES", "AsyncRequestQueue", "RequestQueue", "record_to_json"]
 

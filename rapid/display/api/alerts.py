@@ -9,11 +9,11 @@ from pydantic import BaseModel, Field
 
 from rapid.alerts.exposures import AlertExposure
 from rapid.base.http.access import Author
-from rapid.board.dispatch.models import EventKind
 from rapid.display.api.routes import DayObs, ExposureId
 from rapid.display.expired_products import find_expired
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
+from rapid.job_queue.models import EventKind
 from rapid.stores.alerts.models import Alert, Silence
 from rapid.stores.alerts.night_state import MAX_REASON_LENGTH, NightState, NightStateChange, NightStateStore
 from rapid.stores.alerts.silences import MAX_DURATION, SilenceStore

@@ -8,12 +8,12 @@ from fastapi import APIRouter, Path, Query, Response
 from pydantic import BaseModel, Field
 
 from rapid.base.http.access import Author
-from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.display.api.query_checks import check_detector
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
+from rapid.job_queue.models import EventKind
 from rapid.stores.exclusions.decide import MAX_TARGETS, find_next_exposure_start, parse_targets, parse_validity_time
 from rapid.stores.exclusions.groups import group_exclusions, name_group
 from rapid.stores.exclusions.models import MAX_REASON_LENGTH, Exclusion

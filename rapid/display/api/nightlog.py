@@ -12,7 +12,6 @@ from payloads.verdict.verdict import Judgement
 from rapid.base.http.access import Author, Principal
 from rapid.base.text.people import UNNAMED_TOKEN
 from rapid.board.campaign.named_exposures import ExposureLookup
-from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.display.api.query_checks import check_exposures
@@ -20,6 +19,7 @@ from rapid.display.api.routes import DayObs, ExposureId
 from rapid.display.live.archive import NightArchive
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError, NotFoundError
+from rapid.job_queue.models import EventKind
 from rapid.stores.nightlog.export import as_csv
 from rapid.stores.nightlog.models import MAX_TEXT_LENGTH, Flag, LogEntry, collect_flags
 from rapid.stores.nightlog.night import name_entries, read_observer_grades

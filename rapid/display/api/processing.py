@@ -6,7 +6,6 @@ from typing import Any
 
 from fastapi import APIRouter
 
-from rapid.board.dispatch.models import DeadLetter
 from rapid.board.publishing.store import get_sent
 from rapid.definitions.exposure.times import as_utc
 from rapid.display.api.routes import DetectorId, ExposureId
@@ -21,6 +20,7 @@ from rapid.display.models import (
     StatusView,
 )
 from rapid.errors import NotFoundError, StoreError
+from rapid.job_queue.models import DeadLetter
 from rapid.stores.results.models import ExposureSummary
 
 MAX_DEAD_LETTERS = 200

@@ -9,12 +9,12 @@ from pydantic import BaseModel, Field
 
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from rapid.base.http.access import Author
-from rapid.board.dispatch.models import EventKind
 from rapid.display.api.nightlog import name_observer
 from rapid.display.api.routes import DayObs
 from rapid.display.live.archive import NightArchive
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
+from rapid.job_queue.models import EventKind
 from rapid.reports.limit_trials import GENEROUS_LIMITS, LimitTrial, LimitTrials
 from rapid.stores.nightlog.models import MAX_TEXT_LENGTH
 from rapid.stores.nightlog.store import NightLog

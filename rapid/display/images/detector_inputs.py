@@ -13,7 +13,6 @@ import structlog
 from rapid.base.http.fair_queue import release_slot
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.board.campaign.plan import Listing
-from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
@@ -23,6 +22,7 @@ from rapid.display.images.models import MissingRawError
 from rapid.display.live.archive import NightArchive
 from rapid.display.models import ExposureView
 from rapid.errors import NotFoundError, RapidError, StoreError
+from rapid.job_queue.models import BatchKey
 from rapid.outside.arrival.compressed_copies import compressed_uris
 from rapid.outside.arrival.inspect_file import read_stat_signature
 from rapid.outside.arrival.raw_locator import RawLocator

@@ -11,12 +11,12 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from payloads.astrometry.matching import project
 from rapid.base.http.access import Author
-from rapid.board.dispatch.marked_positions import POSITION_KEY, MarkedPosition
-from rapid.board.dispatch.models import EventKind
 from rapid.display.api.routes import DetectorId, ExposureId
 from rapid.display.images.image_service import ImageService
 from rapid.display.images.wcs import compute_aim_position_deg
 from rapid.errors import BadRequestError
+from rapid.job_queue.marked_positions import POSITION_KEY, MarkedPosition
+from rapid.job_queue.models import EventKind
 
 
 class Pixel(BaseModel):

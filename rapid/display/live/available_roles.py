@@ -9,14 +9,14 @@ from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.dispatch.models import JobQueueStatus
-from rapid.board.dispatch.worker_stats import count_starting_workers
 from rapid.board.health.reports import read_work
 from rapid.board.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
 from rapid.board.next_visit.store import get_announced
 from rapid.display.headline import AvailableRoles
 from rapid.display.live.reader import EventReader
 from rapid.errors import StoreError
+from rapid.job_queue.models import JobQueueStatus
+from rapid.job_queue.worker_stats import count_starting_workers
 from rapid.stores.results.orders.models import SupervisorRecord
 from rapid.stores.results.orders.store import ClusterOrderStore
 

@@ -9,13 +9,13 @@ from datetime import UTC, datetime, timedelta
 from typing import TypeVar
 
 from rapid.base.runtime.store_probe import PROBE_TIMEOUT_S, StoreProbe
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.health.findings import Finding, FindingKind
 from rapid.board.health.reader import HealthReader
 from rapid.board.health.reports import RECEIVER_PREFIX
 from rapid.display.live.broadcast import EventBroadcaster, ServerSentEvent
 from rapid.display.models import BackendHealth
 from rapid.errors import Store, StoreError
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.results.store import ResultsStore
 
 T = TypeVar("T")

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
 
-from rapid.board.dispatch.redis_operation import stream_position
+from rapid.job_queue.redis_operation import stream_position
 
 WAKEUPS_PER_ITERATION = 4
 """Number of browsers woken per iteration of the event loop. It is small, because a request needs dozens of iterations."""

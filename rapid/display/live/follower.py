@@ -18,10 +18,6 @@ import structlog
 from payloads.verdict.requirements import load_requirements
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.event_pace import EventThrottle
-from rapid.board.dispatch.models import WITHDRAWN_KEY, BatchKey, BatchState, Event, EventKind
-from rapid.board.dispatch.redis_operation import stream_position
-from rapid.board.dispatch.replies import parse_key
 from rapid.definitions.exposure.arrival_stamp import find_newest_exposure, get_clock_epoch
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, make_exposure_id
 from rapid.display.live.broadcast import ServerSentEvent
@@ -31,6 +27,10 @@ from rapid.display.live.provisional_verdict import count_ccds_if_verdict_due, ma
 from rapid.display.live.reader import EVENT_ID_EMPTY_STREAM, EVENT_ID_STORE_ONLY, EventReader
 from rapid.display.models import ExposureUpdate, LiveDetectorStatus
 from rapid.errors import StoreError
+from rapid.job_queue.event_pace import EventThrottle
+from rapid.job_queue.models import WITHDRAWN_KEY, BatchKey, BatchState, Event, EventKind
+from rapid.job_queue.redis_operation import stream_position
+from rapid.job_queue.replies import parse_key
 from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.results.models import DetectorState
 from rapid.stores.results.newest import read_latest_summaries

@@ -12,8 +12,6 @@ from typing import Any, TypeVar
 
 from rapid.alerts.rhythm import AnnouncedVisit
 from rapid.base.http.fair_queue import is_anonymous_request
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import EventKind
 from rapid.definitions.camera.models import Camera
 from rapid.display.headline import AvailableRoles, Headline
 from rapid.display.live.backend_health import REDIS_BACKEND, RESULTS_BACKEND, BackendMonitor
@@ -24,6 +22,8 @@ from rapid.display.live.stored_hindsight import StoredHindsight
 from rapid.display.models import BackendHealth, ExposureUpdate, LastImage
 from rapid.display.settings import DisplaySettings
 from rapid.errors import StoreError
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import EventKind
 from rapid.judging.hindsight import Hindsight
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.products.store import ProductsStore

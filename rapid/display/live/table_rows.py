@@ -11,7 +11,6 @@ from payloads.night.exposures import measured_transparency
 from payloads.night.totals import is_for_focus
 from payloads.verdict.models import CauseKind
 from payloads.verdict.verdict import UnmeasuredCode, Verdict
-from rapid.board.dispatch.replies import QUEUED_REASON
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ImageType
@@ -34,6 +33,7 @@ from rapid.display.live.exposure_state import LiveBatch, LiveExposure
 from rapid.display.live.metric_catalogue import add_derived_metrics
 from rapid.display.models import CheckedValue, ExposureRow, ExposureState, LiveDetectorStatus, MissingDetector
 from rapid.documents import from_attributes
+from rapid.job_queue.replies import QUEUED_REASON
 from rapid.judging.hindsight import Hindsight
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary, Scalar
 

@@ -15,7 +15,6 @@ from pydantic import BaseModel
 from starlette.responses import HTMLResponse, RedirectResponse, Response
 
 from payloads.analyses import analysis_names
-from rapid.board.dispatch.models import WorkerMode
 from rapid.board.requests.models import Combine, RequestPriority
 from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.store import load_camera, load_guesses
@@ -31,6 +30,7 @@ from rapid.display.models import DashboardTileView, ExposureView, NowView
 from rapid.display.pages.url_parameters import get_page_parameters, make_url_validator
 from rapid.display.settings import DisplaySettings
 from rapid.errors import NotFoundError, RapidError
+from rapid.job_queue.models import WorkerMode
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import IMPORTED_PIPELINE, QuarantineRecord, Scalar
 

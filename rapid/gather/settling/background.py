@@ -11,9 +11,9 @@ import structlog
 
 from rapid.base.runtime.backoff import backoff_delay, wait_for_event
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.models import PROMPT
 from rapid.errors import ConfigurationError, StoreError
 from rapid.gather.settling.settler import Settler
+from rapid.job_queue.models import PROMPT
 from rapid.judging.dependencies import hash_settings
 from rapid.stores.results.due import NightKey, Stage
 from rapid.stores.results.due_schema import DueWork

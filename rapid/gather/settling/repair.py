@@ -6,7 +6,7 @@ because the job queue may still be counting them.
 
 from pathlib import Path
 
-from rapid.board.dispatch.models import BatchKey, GatherJob
+from rapid.job_queue.models import BatchKey, GatherJob
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore

@@ -7,11 +7,11 @@ from collections.abc import Iterable
 from datetime import datetime, timedelta
 from pathlib import Path
 
-from rapid.board.dispatch.memory import RedisMemory
-from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.times import as_utc
 from rapid.head.exposures import ArrivingExposure
+from rapid.job_queue.memory import RedisMemory
+from rapid.job_queue.redis_operation import Command, RedisOperation
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.stores.alerts.models import Reading
 from rapid.stores.results.store import ResultsStore

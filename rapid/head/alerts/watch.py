@@ -18,10 +18,6 @@ from rapid.alerts.rules import AlertRule, SystemValue
 from rapid.base.runtime.progress import Progress, Stage, list_reports
 from rapid.base.runtime.tasks import run_until_first_ends
 from rapid.base.text.plain_text import one_line
-from rapid.board.dispatch.data_loss import read_data_loss
-from rapid.board.dispatch.event_feed import EventSubscription
-from rapid.board.dispatch.memory import read_memory
-from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.health.findings import LASTING_S, FindingKind, list_findings
 from rapid.board.health.reader import REDIS_TIMEOUT_S
 from rapid.board.health.reports import WorkState, read_work
@@ -54,6 +50,10 @@ from rapid.head.alerts.system_values import (
     read_trend_alarms,
 )
 from rapid.head.services.protocol import LeaderContext, LeaderService
+from rapid.job_queue.data_loss import read_data_loss
+from rapid.job_queue.event_feed import EventSubscription
+from rapid.job_queue.memory import read_memory
+from rapid.job_queue.models import BatchKey, Event, EventKind
 from rapid.stores.alerts.models import Alert, AlertCondition, Reading
 from rapid.stores.alerts.night_state import NIGHT_STATE, NightStateStore
 from rapid.stores.alerts.store import RESEND_WINDOW, AlertStore

@@ -8,7 +8,6 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from rapid.board.dispatch.models import PROMPT, BatchKey, BatchSpec
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.calib_keys import calib_key
@@ -17,6 +16,7 @@ from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline.store import name_built_calib
 from rapid.head.calibs.decide import CalibSequence
+from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.exclusions.store import ExclusionStore

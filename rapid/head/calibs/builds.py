@@ -8,9 +8,6 @@ from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.dispatch.commands import MAX_RECENT
-from rapid.board.dispatch.event_feed import EVENT_READ_TIMEOUT_S
-from rapid.board.dispatch.models import BatchKey, BatchState, Event, EventKind, JobQueueStatus
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.head.calibs.build_inputs import find_late_calibs, find_sequence_inputs
@@ -18,6 +15,9 @@ from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibSequence, choose_build
 from rapid.head.calibs.late_calibs import LateCalibReprocessor, select_earlier_nights
 from rapid.head.calibs.planner import BuildPlanner, make_build_key
 from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSettings
+from rapid.job_queue.commands import MAX_RECENT
+from rapid.job_queue.event_feed import EVENT_READ_TIMEOUT_S
+from rapid.job_queue.models import BatchKey, BatchState, Event, EventKind, JobQueueStatus
 from rapid.stores.exclusions.rule_store import RuleStore
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import UNSETTLED, DetectorState, ExposureSummary

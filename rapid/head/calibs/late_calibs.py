@@ -11,7 +11,6 @@ from collections.abc import Iterable, Sequence
 import structlog
 
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
@@ -21,6 +20,7 @@ from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import find_pipeline_kind
 from rapid.definitions.pipeline_kinds import JobKind, PipelineKind
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
+from rapid.job_queue.models import BatchKey, Event, EventKind
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.results.due_batches import DueBatchStore
 from rapid.stores.results.models import DetectorState

@@ -8,7 +8,6 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
-from rapid.board.dispatch.models import PROMPT, BatchKey, BatchSpec, Priority
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
@@ -17,6 +16,7 @@ from rapid.definitions.pipeline.store import load_pipeline
 from rapid.head.calibs.build_inputs import find_blocking_reason, find_sequence_inputs
 from rapid.head.calibs.decide import CalibSequence, find_grouped_sequences, has_announced_size
 from rapid.head.calibs.ungrouped_sequences import find_ungrouped_sequences
+from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec, Priority
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 

@@ -15,7 +15,6 @@ from pkgutil import resolve_name
 import structlog
 
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.redis_operation import is_on_cluster
 from rapid.board.requests.checks import check_run, check_spec
 from rapid.board.requests.commands import PUSHED_ANSWER_TTL_MS, REDIS_RETENTION_MS, InboxEntry
 from rapid.board.requests.errors import QueueFullError, to_request_fault
@@ -26,6 +25,7 @@ from rapid.errors import BadRequestError, RapidError, RefusedError, StoreError
 from rapid.head.requests.open_requests import ANSWER_KEY_FIELD, OpenRequests
 from rapid.head.requests.request_context import RequestContext, require_spec
 from rapid.head.requests.request_handler import RequestHandler
+from rapid.job_queue.redis_operation import is_on_cluster
 
 log = structlog.get_logger()
 

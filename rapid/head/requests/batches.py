@@ -7,10 +7,10 @@ from enum import StrEnum
 from payloads.measured import as_finite_float
 from payloads.verdict.decide import regrade_with_limits
 from payloads.verdict.verdict import LimitedQuantity, Verdict
-from rapid.board.dispatch.models import BatchSpec
 from rapid.board.requests.answers import ExposureAnswer
 from rapid.definitions.camera.models import Camera
 from rapid.head.batch_tracker import TrackedBatch
+from rapid.job_queue.models import BatchSpec
 from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
 
 MAX_EXPOSURES_WITH_METRICS = 100

@@ -9,7 +9,6 @@ The job also verifies the calib (`rapid.worker.verify`), and
 import asyncio
 from collections.abc import Sequence
 
-from rapid.board.dispatch.models import BatchKey
 from rapid.board.requests.models import PROMPT, RequestRecord
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -18,6 +17,7 @@ from rapid.head.calibs.build_inputs import BuildInputs, find_build_inputs, used_
 from rapid.head.calibs.builds import apply_exclusion_rules
 from rapid.head.requests.batches import BatchStage, RequestBatch
 from rapid.head.requests.request_context import RequestContext
+from rapid.job_queue.models import BatchKey
 from rapid.stores.results.models import ExposureSummary
 
 VERIFY_SUFFIX = "-verify"

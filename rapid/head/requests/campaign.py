@@ -14,7 +14,6 @@ import structlog
 
 from rapid.base.text.plurals import pluralize
 from rapid.board.campaign.plan import CampaignExposure, choose_exposures, read_metadata
-from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.campaigns import MAX_REPORTED, CampaignAnswer
@@ -28,6 +27,7 @@ from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.process_exposures import ExposureProcessor
 from rapid.head.requests.request_context import RequestContext
 from rapid.head.requests.request_handler import NothingFinishedError, RequestHandler
+from rapid.job_queue.redo import RedoSkipped
 from rapid.stores.results.models import DetectorState
 
 log = structlog.get_logger()

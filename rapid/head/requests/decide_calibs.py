@@ -4,7 +4,6 @@ import asyncio
 
 import structlog
 
-from rapid.board.dispatch.models import EventKind
 from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.calib_actions import CalibStatus
 from rapid.board.requests.calibs import act_on_calibs
@@ -12,6 +11,7 @@ from rapid.board.requests.models import Progress, RequestRecord, RequestState
 from rapid.errors import BadRequestError, StoreError
 from rapid.head.requests.request_context import RequestContext
 from rapid.head.requests.request_handler import RequestHandler
+from rapid.job_queue.models import EventKind
 
 log = structlog.get_logger()
 

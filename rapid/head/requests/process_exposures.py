@@ -6,7 +6,6 @@ from typing import Any
 import structlog
 from pydantic import ValidationError
 
-from rapid.board.dispatch.models import BatchKey, BatchSpec, Priority
 from rapid.board.requests.models import PROMPT, Combine, RequestPriority, RequestRecord
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs, exposure_id_to_seq_num
@@ -17,6 +16,7 @@ from rapid.definitions.pipeline.store import choose_pipeline, load_pipeline, rea
 from rapid.head.requests.batches import BatchStage, RequestBatch
 from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.request_context import RequestContext, require_spec
+from rapid.job_queue.models import BatchKey, BatchSpec, Priority
 from rapid.stores.exclusions.decide import merge_config
 from rapid.stores.results.models import DetectorState
 

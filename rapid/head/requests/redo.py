@@ -9,8 +9,6 @@ from typing import Any
 
 import structlog
 
-from rapid.board.dispatch.models import BatchKey
-from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.answers import RedoAnswer, RequestAnswer
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import PROMPT, Progress, RequestFault, RequestRecord, RequestState
@@ -25,6 +23,8 @@ from rapid.head.requests.redo_plan import (
 )
 from rapid.head.requests.request_context import RequestContext
 from rapid.head.requests.request_handler import RequestHandler
+from rapid.job_queue.models import BatchKey
+from rapid.job_queue.redo import RedoSkipped
 from rapid.stores.results.models import UNSETTLED, DetectorState, DetectorStatus
 
 log = structlog.get_logger()

@@ -7,12 +7,12 @@ stored results record their inputs, so a new leader finds those that remain.
 import contextlib
 from dataclasses import dataclass, field
 
-from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.board.requests.selection import AffectedExposures
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, RapidError
 from rapid.head.batch_tracker import StoredBatch, TrackedBatch
 from rapid.head.requests.build_calib import VERIFY_SUFFIX
+from rapid.job_queue.models import BatchKey, Event, EventKind
 from rapid.stores.calibs.affected.models import AffectedBatch, AffectedCalibsAndResults, AffectedError
 from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.calibs.chooser import CalibChooser

@@ -5,7 +5,6 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from rapid.board.campaign.plan import Listing
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.requests.models import RequestRecord, RequestSpec
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
@@ -13,6 +12,7 @@ from rapid.errors import BadRequestError
 from rapid.head.batch_tracker import BatchTracker
 from rapid.head.requests.analysis_messages import AnalysisSettings
 from rapid.head.requests.known_exposures import ExposureFinder
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.results.store import ResultsStore
 
 MAX_CONCURRENT_ANALYSES = 2

@@ -14,8 +14,6 @@ import structlog
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.tasks import cancel, run_until_first_ends
-from rapid.board.dispatch.event_feed import EventSubscription
-from rapid.board.dispatch.models import Event, EventKind
 from rapid.board.requests.archive import ARCHIVE_RETENTION_MS
 from rapid.board.requests.errors import to_request_fault
 from rapid.board.requests.models import RequestFault, RequestState
@@ -26,6 +24,8 @@ from rapid.head.requests.known_exposures import ExposureFinder
 from rapid.head.requests.request_context import RequestContext
 from rapid.head.requests.request_handler import is_transient
 from rapid.head.services.protocol import LeaderContext, LeaderService
+from rapid.job_queue.event_feed import EventSubscription
+from rapid.job_queue.models import Event, EventKind
 
 log = structlog.get_logger()
 

@@ -16,14 +16,14 @@ from collections.abc import Iterable, Mapping
 
 import structlog
 
-from rapid.board.dispatch.event_feed import EVENT_READ_TIMEOUT_S
-from rapid.board.dispatch.models import BatchKey, BatchSpec, BatchState, Event, EventKind, Priority
-from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
 from rapid.errors import RapidError, RefusedError, StoreError
 from rapid.head.services.protocol import LeaderContext, LeaderService
 from rapid.head.services.run_plans import RunInfo, RunLookup
+from rapid.job_queue.event_feed import EVENT_READ_TIMEOUT_S
+from rapid.job_queue.models import BatchKey, BatchSpec, BatchState, Event, EventKind, Priority
+from rapid.job_queue.redo import RedoSkipped
 from rapid.stores.exclusions.decide import merge_config
 from rapid.stores.results.missing_afterburner import MissingAfterburnerQuery
 from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, DetectorStatus, ExposureSummary

@@ -10,10 +10,10 @@ from datetime import UTC, datetime
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.models import Event, EventKind
-from rapid.board.dispatch.restart import order_restart
 from rapid.errors import RapidError, StoreError
 from rapid.head.services.protocol import LeaderContext, LeaderService
+from rapid.job_queue.models import Event, EventKind
+from rapid.job_queue.restart import order_restart
 from rapid.stores.results.orders.models import ClusterOrder, OrderKind, OrderState
 from rapid.stores.results.orders.store import ClusterOrderStore
 

@@ -12,9 +12,9 @@ from datetime import UTC, datetime
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.board.dispatch.models import DeadLetter, Event, EventKind
 from rapid.errors import RapidError
 from rapid.head.services.protocol import LeaderContext, LeaderService
+from rapid.job_queue.models import DeadLetter, Event, EventKind
 
 log = structlog.get_logger()
 

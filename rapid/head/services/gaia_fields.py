@@ -9,10 +9,10 @@ import structlog
 
 from payloads.measured import as_finite_float
 from rapid.base.runtime.threads import in_thread
-from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.errors import StoreError
 from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSettings
+from rapid.job_queue.models import BatchKey, EventKind
 from rapid.stores.results.models import ExposureSummary
 
 log = structlog.get_logger()

@@ -7,11 +7,11 @@ import asyncio
 
 import structlog
 
-from rapid.board.dispatch.models import BatchKey
-from rapid.board.dispatch.redo import RedoSkipped, find_batches_without_raws, request_summary, restore_results
 from rapid.definitions.pipeline_kinds import JobKind
 from rapid.head.batch_tracker import StoredBatch
 from rapid.head.services.protocol import LeaderService
+from rapid.job_queue.models import BatchKey
+from rapid.job_queue.redo import RedoSkipped, find_batches_without_raws, request_summary, restore_results
 from rapid.stores.results.due_batches import DueBatchStore
 
 log = structlog.get_logger()

@@ -7,10 +7,10 @@ from typing import TYPE_CHECKING
 
 from pydantic import TypeAdapter, ValidationError
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.redis_operation import MAX_BLOCK_S, Command, RedisOperation
 from rapid.errors import StoreError
 from rapid.head.services.protocol import LeaderService, ServiceSettings
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.redis_operation import MAX_BLOCK_S, Command, RedisOperation
 from rapid.outside.arrival.notification import ObjectCreated, parse_notification
 
 if TYPE_CHECKING:

@@ -14,7 +14,6 @@ from typing import TYPE_CHECKING, ClassVar
 from rapid.board.campaign.plan import Listing
 from rapid.board.control.backup import ControlBackup
 from rapid.board.control.rubintv_commands import RubinTVCommands
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.models import Camera
@@ -25,6 +24,7 @@ from rapid.head.batch_tracker import BatchTracker
 from rapid.head.exposures import RecentExposures
 from rapid.head.requests.analysis_messages import AnalysisSettings
 from rapid.head.requests.open_requests import OpenRequests
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.results.store import ResultsStore
 
 if TYPE_CHECKING:

@@ -9,11 +9,11 @@ from typing import Any
 
 import structlog
 
-from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.errors import NotFoundError, StoreError
 from rapid.head.calibs.late_calibs import MAX_NIGHTS
 from rapid.head.services.protocol import LeaderContext, LeaderService
+from rapid.job_queue.models import BatchKey
 from rapid.outside.arrival.listing import ExposureRaws
 from rapid.outside.arrival.raw_locator import RawLocator, list_folders
 from rapid.stores.results.due_batches import DueBatchStore, missed_job

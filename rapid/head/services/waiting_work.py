@@ -8,12 +8,12 @@ from contextlib import closing
 
 from rapid.base.runtime.progress import Progress, Stage
 from rapid.base.runtime.tasks import run_until_first_ends
-from rapid.board.dispatch.models import Event, EventKind, JobQueueStatus
-from rapid.board.dispatch.worker_stats import count_starting_workers
 from rapid.board.health.findings import describe_due_night
 from rapid.errors import Retry
 from rapid.head.alerts.settings import AlertSettings
 from rapid.head.services.protocol import LeaderContext, LeaderService
+from rapid.job_queue.models import Event, EventKind, JobQueueStatus
+from rapid.job_queue.worker_stats import count_starting_workers
 from rapid.stores.results.due import DueStage, DueStore
 
 MAX_RETRY_GAP_S = 900.0

@@ -13,10 +13,10 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 
-from rapid.board.dispatch.models import BatchState, JobQueueStatus, WorkerState
-from rapid.board.dispatch.redis_operation import Command, RedisOperation
 from rapid.board.publishing.status import DestinationStatus
 from rapid.definitions.camera.models import Camera, DetectorPurpose
+from rapid.job_queue.models import BatchState, JobQueueStatus, WorkerState
+from rapid.job_queue.redis_operation import Command, RedisOperation
 from rapid.stores.results.models import DetectorState
 
 STREAM_KEY_PREFIX = "stream:CLUSTER_STATUS_"

@@ -11,13 +11,13 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from payloads.verdict.verdict import Judgement
-from rapid.board.dispatch.models import BatchState
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.store import is_calib_build_pipeline, rank_pipeline
 from rapid.errors import NotFoundError
+from rapid.job_queue.models import BatchState
 from rapid.publish.pointing_offsets import compute_pointing_offsets
 from rapid.publish.rubintv.models import CELL_INDICATORS, MOVIES, CameraSpec, ChannelSpec, ColumnSpec, RubinTVConfig
 from rapid.publish.rubintv.sky_columns import compute_sky_values

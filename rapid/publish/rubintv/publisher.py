@@ -19,11 +19,11 @@ from payloads.focal_plane.timeline import timeline_picture
 from payloads.focal_plane.witness_picture import witness_picture
 from payloads.movie import extract_tail
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.board.dispatch.models import PROMPT
 from rapid.board.publishing.status import SentRow
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_seq_num
 from rapid.errors import NotFoundError, StoreError
+from rapid.job_queue.models import PROMPT
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
 from rapid.publish.rubintv.bucket import list_objects

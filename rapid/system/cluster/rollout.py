@@ -5,11 +5,11 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 
 from rapid.base.text.plurals import pluralize
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.errors import RapidError, RefusedError, StoreError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.store import ResultsStore
 from rapid.system.cluster.api import Cluster, EvictionBlockedError
 from rapid.system.cluster.canary_comparison import Comparison, DetectorSample, compare_versions

@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Sequence
 
-from rapid.board.dispatch.models import JobQueueStatus, WorkerState
+from rapid.job_queue.models import JobQueueStatus, WorkerState
 from rapid.system.cluster.models import ClusterStatus, Pod, PodWithWorker, Workload
 
 DEAD_STATES = frozenset({"silent"})

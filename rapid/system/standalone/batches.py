@@ -6,10 +6,10 @@ from collections.abc import Mapping
 
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.standby import can_fork, fork_standbys, release_standbys
-from rapid.board.dispatch.models import BatchSpec, GatherJob, Job
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.documents import from_attributes
 from rapid.errors import RapidError
+from rapid.job_queue.models import BatchSpec, GatherJob, Job
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason, Scalar
 from rapid.stores.results.store import ResultsStore
 from rapid.system.shared_modules import PAYLOAD_MODULES, load_shared_modules

@@ -18,7 +18,6 @@ from payloads.verdict.judge import is_judged_by_features
 from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.process_start import end_startup
 from rapid.base.text.plurals import pluralize
-from rapid.board.dispatch.models import PROMPT, BatchKey, BatchSpec
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.store import default_pipeline_registry, name_built_calib
@@ -35,6 +34,7 @@ from rapid.head.batch_plans import expected_detectors, plan_batches
 from rapid.head.calibs.build_inputs import find_blocking_reason
 from rapid.head.calibs.decide import choose_builds
 from rapid.head.calibs.planner import BuildPlanner
+from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec
 from rapid.judging.verdicts import judge_with_hindsight
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.calibs.explain import CalibUse, explain_calibs

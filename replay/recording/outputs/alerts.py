@@ -11,13 +11,13 @@ from datetime import UTC, datetime
 from typing import Any, cast
 
 from rapid.alerts.rules import AlertRule, SystemValue
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.event_feed import EventSubscription
-from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.definitions.camera.models import Camera
 from rapid.head.alerts.settings import AlertSettings
 from rapid.head.alerts.watch import AlertService
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.event_feed import EventSubscription
+from rapid.job_queue.models import BatchKey, Event, EventKind
 from rapid.stores.alerts.models import ALERT_EVENT_KEY
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.results.models import ExposureSummary

@@ -9,8 +9,8 @@ from typing import Any
 
 import structlog
 
-from rapid.board.dispatch.models import PROMPT
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.models import PROMPT
 from rapid.publish.active_optics import ActiveOptics
 from rapid.publish.delivery import Delivery, ResultsDestination
 from rapid.publish.destinations import RowSink

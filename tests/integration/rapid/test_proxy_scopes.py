@@ -5,10 +5,10 @@ import json
 import httpx
 import pytest
 
-from rapid.board.dispatch.valkey import free_port
 from rapid.display.app import create_app
 from rapid.display.settings import DisplaySettings
 from rapid.errors import ConfigurationError
+from rapid.job_queue.valkey import free_port
 from tests.integration.rapid.publish.alerts.services import serve_web
 
 TOKENS = {

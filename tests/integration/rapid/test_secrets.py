@@ -26,13 +26,13 @@ from prometheus_client import generate_latest
 from typer.testing import CliRunner
 
 from rapid.base.runtime.store_probe import StoreProbe
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.valkey import free_port
 from rapid.cli.alerts import alerts_app
 from rapid.definitions.telemetry import SeriesName
 from rapid.errors import RapidError
 from rapid.gather.seeing_monitor import SeeingMonitor
 from rapid.ingest.files import FileRule, FoundFile, post_to_webhook
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.valkey import free_port
 from rapid.outside.gaia.cache import GaiaCache
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.kafka.subscription import Subscription

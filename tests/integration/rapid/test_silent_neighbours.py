@@ -25,15 +25,15 @@ from rapid.alerts.rules import AlertRule
 from rapid.base.http.scopes import ScopeCheck
 from rapid.base.runtime.tasks import background_tasks
 from rapid.base.runtime.threads import SerialThread, start_in_thread
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import EventKind
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.telemetry import SeriesStatistic
 from rapid.errors import StoreError
 from rapid.gather.seeing_monitor import SeeingMonitor
 from rapid.head.alerts.external_values import ExternalValueReader
 from rapid.ingest.files import FileRule, FoundFile, post_to_webhook
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import EventKind
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.outside.butler.repository import RepositorySettings, open_reader, open_repository
 from rapid.outside.gaia.cache import GaiaCache
 from rapid.outside.kafka.models import KafkaConfig

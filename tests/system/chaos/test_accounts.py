@@ -8,12 +8,12 @@ import pytest
 import redis
 from astropy.io import fits
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.keys import prefix
-from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
-from rapid.board.dispatch.redo import redo
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import Pipeline
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.keys import prefix
+from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
+from rapid.job_queue.redo import redo
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.products.naming import detector_key
 from rapid.stores.results.models import DetectorState, DetectorStatus

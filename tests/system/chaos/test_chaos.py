@@ -2,7 +2,7 @@
 
 import pytest
 
-from rapid.board.dispatch import keys
+from rapid.job_queue import keys
 from tests.chaos.night import CAMERA, ChaosNight, is_permanent, list_detectors, register_camera_of_size
 from tests.chaos.report import KILLING_FAULT_KINDS
 from tests.chaos.schedule import DeliveryFault, EventKind, FaultKind, NightSize, make_schedule, schedule_to_json

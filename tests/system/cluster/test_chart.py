@@ -23,7 +23,6 @@ from typer.testing import CliRunner
 
 from payloads.lsst_pipeline.butler_payload import ButlerPipelineConfig
 from rapid.base.http.access import Access, AccessSettings
-from rapid.board.dispatch.valkey import free_port
 from rapid.cli import app
 from rapid.client import RapidClient
 from rapid.config import read_table, unknown_variables
@@ -32,6 +31,7 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE, Duty
 from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.definitions.pipeline.store import PACKAGED, load_pipeline_registry
+from rapid.job_queue.valkey import free_port
 from rapid.outside.kafka.models import parse_kafka
 from rapid.outside.kafka.subscription import Subscription
 from rapid.outside.telemetry.models import TelemetryConfig

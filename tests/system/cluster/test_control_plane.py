@@ -10,10 +10,10 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.cli.cluster import cluster_app
 from rapid.errors import NotFoundError, RapidError, RefusedError, StoreError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.system.camera import load_and_register_camera
 from rapid.system.cluster.api import Cluster, EvictionBlockedError, PodReplacedError
 from rapid.system.cluster.canary_comparison import Comparison

@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from rapid.board.dispatch.models import JobQueueStatus, WorkerMode, WorkerState
 from rapid.definitions.patterns.worker_pinning import pinned_detectors
 from rapid.errors import ConfigurationError, StoreError
+from rapid.job_queue.models import JobQueueStatus, WorkerMode, WorkerState
 from rapid.system.camera import load_and_register_camera
 from rapid.system.cluster.canary_comparison import DetectorSample, compare_versions
 from rapid.system.cluster.elastic import QueueLoad, ScalingController, ScalingDecider, ScalingPolicy

@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 from PIL import Image
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import EventKind
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.publish.rubintv.decide import find_product
 from rapid.stores.results.store import open_results

@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import Event, EventKind
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import Event, EventKind
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.fork_server import RAPID, ForkedProcess
 from tests.support.night import adopt_small_camera

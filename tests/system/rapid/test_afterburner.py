@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 import redis
 
-from rapid.board.dispatch.models import BatchKey, EventKind
+from rapid.job_queue.models import BatchKey, EventKind
 from rapid.stores.results.models import DetectorResult
 from tests.support.night import make_plan, take_all
 from tests.system.rapid.conftest import Roles

@@ -14,9 +14,9 @@ from pathlib import Path
 import httpx
 import pytest
 
-from rapid.board.dispatch.board import JobQueue
 from rapid.definitions.exposure.fits_header import scan
 from rapid.ingest.store import get_announced
+from rapid.job_queue.client import JobQueue
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from tests.support.light import use_light_pipelines

@@ -5,7 +5,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from rapid.board.dispatch.models import EventKind
+from rapid.job_queue.models import EventKind
 from tests.support.cluster import Cluster
 from tests.support.failover import Guarded
 from tests.support.night import adopt_small_camera, make_plan, take_all

@@ -5,8 +5,8 @@ import json
 import numpy as np
 import pytest
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import EventKind
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorResult
 from tests.support.guider import make_guider_raw, make_stamps

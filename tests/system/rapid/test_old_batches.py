@@ -4,9 +4,9 @@ import statistics
 
 import pytest
 
-from rapid.board.dispatch.models import BatchKey, BatchSpec
-from rapid.board.dispatch.settings import BATCH_TTL_MS
 from rapid.display.live.follower import N_RECENT_BATCHES
+from rapid.job_queue.models import BatchKey, BatchSpec
+from rapid.job_queue.settings import BATCH_TTL_MS
 from tests.support.night import THREE_DETECTORS, make_plan, take_all
 from tests.support.waiting import wait_until
 

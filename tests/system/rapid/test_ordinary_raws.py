@@ -9,10 +9,10 @@ from pathlib import Path
 import pytest
 import redis
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import Job, WorkerSpec
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import Job, WorkerSpec
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
 from rapid.worker.raw_reader import RawReader

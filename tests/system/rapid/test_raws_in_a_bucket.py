@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from rapid.board.dispatch.models import EventKind
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.models import DetectorState
 from tests.support.light import use_light_pipelines
 from tests.support.night import make_plan, take_all

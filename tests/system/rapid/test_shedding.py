@@ -4,9 +4,9 @@ import contextlib
 from collections.abc import Iterator
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind
 from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.models import DetectorState
 from rapid.system.camera import load_and_register_camera
 from tests.support.night import make_plan, take_all

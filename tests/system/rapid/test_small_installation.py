@@ -8,7 +8,7 @@ from pathlib import Path
 
 import redis
 
-from rapid.board.dispatch.models import EventKind
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.models import DetectorState
 from tests.support.night import make_plan, take_all
 from tests.support.waiting import TIMEOUT_S, wait_until

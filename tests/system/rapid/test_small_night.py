@@ -2,8 +2,8 @@
 
 import pytest
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.store import open_results
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor

@@ -2,8 +2,8 @@
 
 import pytest
 
-from rapid.board.dispatch.valkey import free_port
 from rapid.errors import StoreError
+from rapid.job_queue.valkey import free_port
 from replay.playing.system import SystemOptions, replay_night
 from tests.system.replay.conftest import make_night
 

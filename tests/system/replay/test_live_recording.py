@@ -5,11 +5,11 @@ import math
 
 import pytest
 
-from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
-from rapid.board.dispatch.models import EventKind
 from rapid.board.next_visit import store as visits
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.models import NextVisit, NextVisitCanceled
+from rapid.job_queue.client import AsyncJobQueue, JobQueue
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.store import open_results
 from replay.playing.clock import NightClock
 from replay.playing.player import Player

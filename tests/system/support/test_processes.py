@@ -32,7 +32,7 @@ assert reply.split() == [b"True", b"1"], reply
 INTERRUPTED_RUN = """
 import sys
 from pathlib import Path
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.valkey import EmbeddedValkey
 from tests.support.leftovers import stop_leftovers
 
 with stop_leftovers():

@@ -2,8 +2,8 @@
 
 import pytest
 
-from rapid.board.dispatch.address import parse_redis_url
 from rapid.errors import ConfigurationError
+from rapid.job_queue.address import parse_redis_url
 from rapid.outside.arrival.source import open_source
 from rapid.publish.consdb import ConsDBClient
 from rapid.stores.products.store import open_products

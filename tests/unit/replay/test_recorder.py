@@ -6,10 +6,10 @@ from datetime import UTC, datetime
 import pytest
 
 from rapid.board.control.models import ControlState
-from rapid.board.dispatch.models import Event, EventKind
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.errors import ConfigurationError
+from rapid.job_queue.models import Event, EventKind
 from rapid.stores.results.control_log import ControlChangeRecord, ControlLog
 from rapid.stores.results.models import (
     DetectorResult,

@@ -2,7 +2,7 @@
 
 import pytest
 
-from rapid.board.dispatch.models import BatchKey, BatchState, DetectorStatus, Priority
+from rapid.job_queue.models import BatchKey, BatchState, DetectorStatus, Priority
 from rapid.stores.results.models import DetectorState
 from replay.checking.invariants import find_unfinished_work
 

@@ -15,13 +15,13 @@ from pydantic import BaseModel, Field, computed_field
 from payloads.expressions import MAX_EXPRESSION_LENGTH
 from rapid.base.http.access import Author
 from rapid.board.campaign.named_exposures import ExposureLookup, read_exposures
-from rapid.board.dispatch.models import EventKind
 from rapid.definitions.exposure.identifier_fields import AS_DAY, AS_EXPOSURE
 from rapid.definitions.exposure.ids import MAX_EXPOSURE_ID
 from rapid.display.api.query_checks import check_exposures
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel, from_attributes
 from rapid.errors import BadRequestError
+from rapid.job_queue.models import EventKind
 from rapid.stores.calibs.affected.models import AffectedCalibsAndResults
 from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.exclusions.bad_exposures import MAX_EXPOSURES, BadExposureStore, ExcludedExposure

@@ -10,7 +10,6 @@ from pydantic import Field
 
 from payloads.verification.layout import as_json, as_yaml
 from rapid.base.http.access import Author
-from rapid.board.dispatch.models import EventKind
 from rapid.board.requests.calib_actions import ACTION_BY_STATE, CalibStatus
 from rapid.board.requests.calibs import CalibRefusedError, act_on_calibs, read_verification, verify_calibs
 from rapid.definitions.exposure.identifier_fields import AS_DETECTOR
@@ -19,6 +18,7 @@ from rapid.display.api.query_checks import check_detector, check_filter, check_k
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import BadRequestError
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.models import CalibEvent, CalibRecord, CalibState
 
 CalibId = Annotated[str, Path(min_length=1, max_length=200)]

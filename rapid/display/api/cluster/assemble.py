@@ -2,8 +2,6 @@
 
 from collections.abc import Iterable, Mapping
 
-from rapid.board.dispatch.models import BatchKey, DeadLetter, JobQueueStatus, WorkerState
-from rapid.board.dispatch.worker_stats import WorkerStats
 from rapid.board.publishing.status import PublishStatus
 from rapid.definitions.camera.models import Camera
 from rapid.display.api.cluster.models import (
@@ -19,6 +17,8 @@ from rapid.display.api.cluster.models import (
 )
 from rapid.display.live.night import ms_to_datetime
 from rapid.documents import from_attributes
+from rapid.job_queue.models import BatchKey, DeadLetter, JobQueueStatus, WorkerState
+from rapid.job_queue.worker_stats import WorkerStats
 from rapid.stores.results.orders.models import ClusterOrder, SupervisorRecord
 
 _CONDITIONS_BY_URGENCY = (

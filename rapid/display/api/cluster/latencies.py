@@ -5,8 +5,8 @@ from collections import deque
 from collections.abc import Iterable
 
 from rapid.base.runtime.lru_cache import LruCache
-from rapid.board.dispatch.models import BatchKey, Event, EventKind
 from rapid.display.api.cluster.models import LatencyStatistics
+from rapid.job_queue.models import BatchKey, Event, EventKind
 
 MAX_SAMPLES = 2000
 """Number of samples kept per latency: enough for 20 above the 99th percentile, and few enough to cover only minutes."""

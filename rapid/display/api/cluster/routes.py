@@ -13,14 +13,14 @@ from fastapi import APIRouter, Query
 
 from rapid.base.http.access import Author
 from rapid.base.text.plurals import pluralize
-from rapid.board.dispatch.models import EventKind
-from rapid.board.dispatch.worker_stats import read_worker_stats
 from rapid.board.publishing.store import get_status
 from rapid.display.api.cluster.assemble import make_cluster_view
 from rapid.display.api.cluster.latencies import LatencyTracker
 from rapid.display.api.cluster.models import ClusterView
 from rapid.display.live.reader import EventReader
 from rapid.errors import BadRequestError, NotFoundError
+from rapid.job_queue.models import EventKind
+from rapid.job_queue.worker_stats import read_worker_stats
 from rapid.stores.results.orders.models import ClusterOrder, OrderKind, OrderSpec, check_order
 from rapid.stores.results.orders.store import ClusterOrderStore
 

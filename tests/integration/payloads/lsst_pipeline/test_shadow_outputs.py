@@ -9,11 +9,11 @@ import pytest
 from lsst.daf.butler import DatasetType
 
 from payloads.lsst_pipeline.butler_payload import ButlerPipeline, ButlerPipelineConfig
-from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
 from rapid.gather.visit_pipeline import VisitPipelineStep
 from rapid.head.calibs.late_calibs import is_prompt_sky_batch
+from rapid.job_queue.models import BatchKey
 from rapid.judging.verdicts import judge_summary
 from rapid.outside.butler.output import list_output_datasets
 from rapid.stores.products.naming import detector_key

@@ -8,9 +8,9 @@ import pytest
 from playwright.sync_api import Browser, Page, expect
 from pydantic import SecretStr
 
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from rapid.display.settings import DisplaySettings
+from rapid.job_queue.valkey import EmbeddedValkey
 from tests.integration.rapid.display.stage import TOKEN, Stage, open_stage, serve_display, wait_until_caught_up
 from tests.support.browser import TEST_FLAGS, PageRecorder, open_browser
 from tests.support.valkey import flush, serve_valkey

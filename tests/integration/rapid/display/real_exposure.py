@@ -5,8 +5,6 @@ from pathlib import Path
 
 from prometheus_client import CollectorRegistry
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.reader import read_info
 from rapid.gather.metrics import GatherMetrics
@@ -14,6 +12,8 @@ from rapid.gather.mosaics import add_pending_mosaics
 from rapid.gather.plot_messages import NightTask, PlotTask
 from rapid.gather.plot_process import PlotMaker
 from rapid.gather.role import Gatherer
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec
 from rapid.stores.results.models import ExposureSummary
 from rapid.worker.child import ChildWorker
 from rapid.worker.messages import ChildSettings

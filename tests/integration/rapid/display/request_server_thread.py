@@ -4,9 +4,9 @@ import asyncio
 import threading
 
 from rapid.board.campaign.plan import Listing
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.head.requests.request_server import RequestServer
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
+from rapid.job_queue.client import AsyncJobQueue
 from tests.integration.rapid.display.stage import Stage
 from tests.support.waiting import TIMEOUT_S
 

@@ -12,14 +12,14 @@ from statistics import median, pstdev
 import httpx
 from PIL import Image
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, GatherJob, WorkerSpec
-from rapid.board.dispatch.redis_operation import stream_position
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.display.app import serve
 from rapid.display.settings import DisplaySettings
 from rapid.gather.role import make_event_data
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, GatherJob, WorkerSpec
+from rapid.job_queue.redis_operation import stream_position
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorResult, DetectorState, DetectorStatus, ExposureSummary, GatherReason

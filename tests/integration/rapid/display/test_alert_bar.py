@@ -7,9 +7,9 @@ from axe_playwright_python.sync_playwright import Axe
 from playwright.sync_api import expect
 from pydantic import SecretStr
 
-from rapid.board.dispatch.models import EventKind
 from rapid.client.alerts import AlertClient
 from rapid.errors import RefusedError
+from rapid.job_queue.models import EventKind
 from rapid.stores.alerts.models import AlertCondition, Severity
 from rapid.stores.alerts.store import AlertStore
 from tests.integration.rapid.display.sample_night import write_sample_night, write_summary

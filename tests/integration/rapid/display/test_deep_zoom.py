@@ -14,9 +14,9 @@ from playwright.sync_api import expect
 
 from payloads.focal_plane.binned_images import read_binned
 from payloads.focal_plane.pyramid import Pyramid
-from rapid.board.dispatch.models import BatchKey, EventKind
 from rapid.display.images.calibrated import calibrate
 from rapid.display.settings import Tolerance
+from rapid.job_queue.models import BatchKey, EventKind
 from rapid.worker.run import PipelineRunner, RawInput
 from tests.integration.rapid.display.real_exposure import RealExposure
 from tests.integration.rapid.display.viewer.page_reading import read_pixel_value

@@ -170,7 +170,7 @@ def test_the_cluster_page_shows_queues_workers_and_failed_jobs(open_page, stage,
 def test_the_cluster_page_lists_quarantined_raws(open_page, stage, url):
     from datetime import UTC, datetime
 
-    from rapid.board.dispatch.models import EventKind
+    from rapid.job_queue.models import EventKind
     from rapid.stores.results.models import QuarantineRecord
 
     page = open_page(f"{url}/system")

@@ -10,9 +10,9 @@ import pytest
 from playwright.sync_api import Page, expect
 from pydantic import SecretStr
 
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.head.services.cluster_orders import ClusterOrderRunner
 from rapid.head.services.protocol import LeaderContext
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.orders.models import SupervisorRecord

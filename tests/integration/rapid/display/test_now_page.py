@@ -7,7 +7,7 @@ import pytest
 from playwright.sync_api import expect
 
 from payloads.focal_plane.sky_angles import find_zenith_direction
-from rapid.board.dispatch.models import EventKind
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.models import DetectorState, DetectorStatus, QuarantineRecord
 from tests.integration.rapid.display.sample_night import write_summary
 from tests.integration.rapid.display.stage import DAY_OBS, serve_display

@@ -10,9 +10,9 @@ from pydantic import SecretStr
 from typer.testing import CliRunner
 
 from payloads.verdict.verdict import Judgement, LimitedQuantity
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind
 from rapid.cli import app
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, EventKind
 from rapid.judging.verdicts import judge_summary
 from rapid.stores.nightlog.models import collect_overrides
 from rapid.stores.nightlog.store import NightLog

@@ -6,10 +6,10 @@ import pytest
 import sqlalchemy as sa
 
 from rapid.base.runtime.tasks import background_tasks
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.gather.early_results import MIN_RESULTS_PER_READ, decode_arriving_results
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.results import recent_results, schema
 from rapid.stores.results.recent_results import N_RESULTS_PER_DETECTOR, RecentResults
 from rapid.stores.results.store import open_results

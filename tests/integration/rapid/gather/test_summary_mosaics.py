@@ -14,12 +14,12 @@ from payloads.focal_plane.mosaic import draw_mosaic
 from payloads.focal_plane.pyramid import TILE_PX, Pyramid, draw_pyramid
 from payloads.focal_plane.stretch import MIN_LEVEL
 from payloads.row_strips import RowStrips
-from rapid.board.dispatch.models import BatchKey, GatherJob
 from rapid.definitions.camera.store import load_camera
 from rapid.display.images.pyramids import Pyramids
 from rapid.errors import NotFoundError
 from rapid.gather.mosaics import add_mosaics
 from rapid.gather.summary_maker import SummaryMaker
+from rapid.job_queue.models import BatchKey, GatherJob
 from rapid.stores.products.naming import detector_key, summary_key
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason

@@ -13,7 +13,6 @@ from payloads.focus.exposures import find_focus_side
 from payloads.focus.joint import JointReport
 from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
 from payloads.focus.wavefront import NOLL_INDICES, DonutStamp, bin_stamp
-from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import PayloadRetryError
 from rapid.gather.plot_messages import PlotTask
@@ -21,6 +20,7 @@ from rapid.gather.plot_process import PlotMaker
 from rapid.gather.summary_maker import SummaryMaker
 from rapid.gather.sweep import add_donut_pair
 from rapid.gather.wavefront import WavefrontStep, choose_partner, corner_sites, find_later_partners, pair_sites
+from rapid.job_queue.models import BatchKey
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary
 from rapid.stores.results.store import open_results

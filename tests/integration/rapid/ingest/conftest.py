@@ -9,14 +9,14 @@ from typing import Any
 
 import pytest
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.store import load_camera
 from rapid.ingest import store
 from rapid.ingest.butler_writer import ButlerWriter
 from rapid.ingest.decide import RetryPolicy
 from rapid.ingest.models import IngestedMessage
 from rapid.ingest.role import IngestBatchSettings, Ingester
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.outside.arrival.decide import SettleTimes
 from rapid.outside.arrival.directory import DirectorySource
 from rapid.outside.butler.repository import RepositorySettings, open_repository

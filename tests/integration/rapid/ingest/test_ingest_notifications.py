@@ -8,13 +8,13 @@ import httpx
 import pytest
 import redis
 
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import ConfigurationError
 from rapid.ingest import store
 from rapid.ingest.already_ingested import IngestedFiles
 from rapid.ingest.decide import IngestFailureKind, RetryPolicy, RetryStep, decide_retry
 from rapid.ingest.http import NotificationEndpoint, NotificationSettings, ingest_router
 from rapid.ingest.models import IngestStatus
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.butler.uris import ENDPOINT_VARIABLE, from_butler, set_butler_s3_endpoint, to_butler
 from rapid.stores.products.s3 import parse_store_url

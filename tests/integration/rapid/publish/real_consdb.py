@@ -17,7 +17,7 @@ from typing import Any
 
 import psycopg
 
-from rapid.board.dispatch.valkey import free_port
+from rapid.job_queue.valkey import free_port
 from rapid.publish.consdb_rows import ccd_id
 from tests.support.postgres import serve_postgres
 from tests.support.waiting import TIMEOUT_S

@@ -24,10 +24,10 @@ from urllib.parse import urlsplit
 import numpy as np
 import yaml
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind
-from rapid.board.dispatch.valkey import free_port
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import EventKind
+from rapid.job_queue.valkey import free_port
 from rapid.system.camera import load_and_register_camera
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor

@@ -7,9 +7,9 @@ from contextlib import asynccontextmanager
 import pytest
 from typer.testing import CliRunner
 
-from rapid.board.dispatch.valkey import EmbeddedValkey, free_port
 from rapid.cli import app
 from rapid.errors import ConfigurationError
+from rapid.job_queue.valkey import EmbeddedValkey, free_port
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
 from rapid.publish.rubintv.bucket_copy import BucketCopy

@@ -7,11 +7,11 @@ from types import SimpleNamespace
 import pytest
 from typer.testing import CliRunner
 
-from rapid.board.dispatch.board import JobQueue
 from rapid.board.publishing.status import DestinationStatus, PublishStatus, UndeliveredMessage
 from rapid.board.publishing.store import put_status
 from rapid.cli import app
 from rapid.errors import ConfigurationError
+from rapid.job_queue.client import JobQueue
 from rapid.stores.products.directory import DirectoryStore
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results

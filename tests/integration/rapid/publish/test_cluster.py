@@ -4,7 +4,9 @@ import json
 
 import pytest
 
-from rapid.board.dispatch.models import (
+from rapid.board.publishing.status import DestinationStatus
+from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.models import (
     BatchKey,
     BatchState,
     JobQueueStatus,
@@ -13,8 +15,6 @@ from rapid.board.dispatch.models import (
     WorkerMode,
     WorkerState,
 )
-from rapid.board.publishing.status import DestinationStatus
-from rapid.definitions.camera.store import load_camera
 from rapid.publish.rubintv.cluster_status import MAX_STREAM_LENGTH, ClusterView, decide_streams, put_streams
 from rapid.stores.results.models import DetectorState, DetectorStatus
 

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 import redis
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results
 from tests.integration.rapid.publish.consdb_server import serve_consdb

@@ -8,9 +8,9 @@ from contextlib import AsyncExitStack
 
 import pytest
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.leadership import Leadership
 from rapid.board.publishing.store import get_sent
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.leadership import Leadership
 from rapid.publish.messages import OutboxMessage
 from rapid.publish.outbox import Outbox
 from tests.integration.rapid.publish.test_role import (

@@ -24,8 +24,8 @@ from payloads.focus.joint import fit_sites
 from payloads.focus.joint_documents import STAMPS_PRODUCT, JointReport
 from payloads.focus.stamps import from_fits
 from payloads.focus.wavefront_payload import Wavefront, WavefrontConfig
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.publish.active_optics_requests import RequestDeadlines
 from tests.integration.rapid.publish.aos_repository import CHAIN, AosRepository, corner_states
 from tests.integration.rapid.publish.test_active_optics import CORNERS, SUMMIT_TERMS, make_report

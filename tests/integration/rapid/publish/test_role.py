@@ -11,14 +11,14 @@ from pathlib import Path
 import pytest
 import redis
 
-from rapid.board.dispatch.board import AsyncJobQueue, JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, WorkerSpec
-from rapid.board.dispatch.users import user_name
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.board.publishing.status import DestinationStatus
 from rapid.board.publishing.store import get_status
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import NotFoundError, StoreError
+from rapid.job_queue.client import AsyncJobQueue, JobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, EventKind, WorkerSpec
+from rapid.job_queue.users import user_name
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.publish.outbox import Outbox
 from rapid.publish.role import Publisher
 from rapid.publish.rubintv.channels import load_catalogue

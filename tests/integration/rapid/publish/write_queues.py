@@ -19,9 +19,9 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from tempfile import TemporaryDirectory
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, EventKind
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, EventKind
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.results.changes import DeliveryLedger
 from rapid.stores.results.store import open_results
 from rapid.system.publish import run_publish

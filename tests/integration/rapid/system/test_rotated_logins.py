@@ -8,9 +8,9 @@ import psycopg
 import pytest
 import redis
 
-from rapid.board.dispatch.board import JobQueue
 from rapid.definitions import bucket_options
 from rapid.errors import ConfigurationError, StoreError
+from rapid.job_queue.client import JobQueue
 from rapid.stores.products.s3 import S3Location, client_for, parse_object_uri, parse_store_url
 from rapid.stores.results.engine import limit_postgresql_waits
 from rapid.stores.results.store import open_results

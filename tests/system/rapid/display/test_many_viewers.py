@@ -11,7 +11,7 @@ import pytest
 
 from rapid.base.http.http_server import ACCEPT_BATCH_SIZE
 from rapid.base.runtime.open_files import N_RESERVED_FILES, raise_file_limit
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.valkey import EmbeddedValkey
 from tests.support.crowd import play_crowd
 from tests.support.waiting import TIMEOUT_S
 

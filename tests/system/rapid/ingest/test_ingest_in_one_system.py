@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from lsst.daf.butler import Butler
 
-from rapid.board.dispatch.board import JobQueue
 from rapid.ingest import store
+from rapid.job_queue.client import JobQueue
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import Supervisor
 from tests.support.night import adopt_small_camera, make_plan, take_all

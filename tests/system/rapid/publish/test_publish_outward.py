@@ -11,7 +11,7 @@ import pytest
 from lsst.daf.butler import Butler
 
 from payloads.mount.metrics import IMAGE_MOTION_METRIC
-from rapid.board.dispatch.models import EventKind
+from rapid.job_queue.models import EventKind
 from rapid.stores.products.naming import summary_key
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import ExposureSummary

@@ -4,8 +4,8 @@ from datetime import UTC, datetime
 
 import pytest
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import EventKind
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import EventKind
 from rapid.stores.results.orders.models import ClusterOrder, OrderSpec, OrderState
 from rapid.stores.results.orders.store import ClusterOrderStore
 from rapid.stores.results.store import open_results

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 import redis
 
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import StoreError
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.stores.results.store import open_results
 from rapid.system.starting import open_with_retries
 from tests.support.valkey import serve_valkey

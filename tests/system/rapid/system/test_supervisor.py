@@ -10,8 +10,8 @@ import psutil
 import pytest
 import redis
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, EventKind
 from rapid.stores.results.models import DetectorState
 from rapid.system.settings import make_settings
 from rapid.system.supervisor import VALKEY, Supervisor

@@ -4,7 +4,7 @@ import signal
 
 import psutil
 
-from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind
+from rapid.job_queue.models import BatchKey, BatchSpec, EventKind
 from tests.support.waiting import TIMEOUT_S, wait_until
 
 LEASE_MS = 4000

@@ -7,11 +7,11 @@ import pytest
 from rapid.base.runtime import progress as progress_module
 from rapid.base.runtime.guard import Guard
 from rapid.base.runtime.progress import Progress, Stage, StageReport
-from rapid.board.dispatch.models import Event, EventKind, JobQueueStatus, QueueDepth, WorkerMode, WorkerState
 from rapid.board.health.findings import FindingKind, list_findings
 from rapid.board.health.reports import WorkState
 from rapid.errors import Store, StoreError
 from rapid.head.services.waiting_work import MAX_RETRY_GAP_S, WaitingJobs, WaitingNights
+from rapid.job_queue.models import Event, EventKind, JobQueueStatus, QueueDepth, WorkerMode, WorkerState
 from rapid.stores.results import due as due_module
 
 STATUS = JobQueueStatus(

@@ -7,10 +7,10 @@ import pytest
 from typer.testing import CliRunner
 
 from payloads.difference import store
-from rapid.board.dispatch.models import BatchKey, Job, Priority
 from rapid.cli import app
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.errors import ConfigurationError
+from rapid.job_queue.models import BatchKey, Job, Priority
 from rapid.stores.results.store import open_results
 from rapid.worker.child import ChildWorker
 from rapid.worker.messages import ChildSettings, Preload

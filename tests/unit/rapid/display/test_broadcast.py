@@ -5,8 +5,8 @@ import json
 
 import pytest
 
-from rapid.board.dispatch.redis_operation import stream_position
 from rapid.display.live.broadcast import WAKEUPS_PER_ITERATION, EventBroadcaster, ServerSentEvent
+from rapid.job_queue.redis_operation import stream_position
 from tests.support.waiting import TIMEOUT_S
 
 

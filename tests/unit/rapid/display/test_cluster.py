@@ -2,10 +2,10 @@
 
 import pytest
 
-from rapid.board.dispatch.models import Event, EventKind, WorkerState
-from rapid.board.dispatch.worker_stats import WorkerStats
 from rapid.display.api.cluster.assemble import get_worker_condition
 from rapid.display.api.cluster.latencies import MAX_SAMPLES, LatencyTracker
+from rapid.job_queue.models import Event, EventKind, WorkerState
+from rapid.job_queue.worker_stats import WorkerStats
 
 BATCH = "prompt.2026112000012.quicklook"
 

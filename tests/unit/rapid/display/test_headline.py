@@ -6,7 +6,6 @@ import pytest
 
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, NotMeasured, Verdict
-from rapid.board.dispatch.models import JobQueueStatus, WorkerMode, WorkerState
 from rapid.definitions.camera.store import load_camera
 from rapid.display.explanations import explain, explanations
 from rapid.display.headline import (
@@ -21,6 +20,7 @@ from rapid.display.headline import (
 )
 from rapid.display.live.available_roles import STARTUP_GRACE_S, StartupGracePeriod, available_roles
 from rapid.display.settings import DisplaySettings
+from rapid.job_queue.models import JobQueueStatus, WorkerMode, WorkerState
 from rapid.stores.results.models import DetectorState
 
 AVAILABLE_ROLES = AvailableRoles(n_workers=2)

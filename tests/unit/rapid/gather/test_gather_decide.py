@@ -4,8 +4,8 @@ import math
 
 import pytest
 
-from rapid.board.dispatch.models import BatchKey, GatherJob
 from rapid.gather.decide import focal_plane_metrics, summarise
+from rapid.job_queue.models import BatchKey, GatherJob
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
 
 

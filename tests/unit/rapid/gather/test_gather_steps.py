@@ -3,10 +3,10 @@
 import pytest
 
 from rapid.base.runtime.plugins import list_entry_points
-from rapid.board.dispatch.models import BatchKey, GatherJob
 from rapid.errors import StoreError
 from rapid.gather.plugin_steps import load_plugin_steps
 from rapid.gather.role import Gatherer
+from rapid.job_queue.models import BatchKey, GatherJob
 from rapid.stores.products.store import open_products
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason
 from rapid.stores.results.store import open_results

@@ -6,11 +6,11 @@ from datetime import UTC, datetime
 import pytest
 
 from rapid.base.runtime.progress import list_reports
-from rapid.board.dispatch.models import BatchKey
 from rapid.board.health.findings import list_findings
 from rapid.gather.decide import summarise
 from rapid.gather.settling.repair import repair_summary
 from rapid.gather.summary_maker import SummaryMaker
+from rapid.job_queue.models import BatchKey
 from rapid.stores.products.store import open_products
 from rapid.stores.results.due_batches import DueBatchStore
 from rapid.stores.results.models import DetectorState, DetectorStatus, GatherReason

@@ -4,9 +4,9 @@ from functools import partial
 
 import pytest
 
-from rapid.board.dispatch.models import BatchKey, BatchState, JobQueueStatus, Priority, QueueDepth, WorkerMode
 from rapid.head.calibs.builds import MISSING_RAWS_TIMEOUT_MS, expects_more_results, find_exposures_without_summary
 from rapid.head.calibs.decide import choose_builds, find_grouped_sequences
+from rapid.job_queue.models import BatchKey, BatchState, JobQueueStatus, Priority, QueueDepth, WorkerMode
 from rapid.stores.results.models import DetectorState, DetectorStatus
 from tests.support.records import WHEN, make_summary
 

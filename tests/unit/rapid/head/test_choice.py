@@ -3,13 +3,13 @@
 import pytest
 
 from rapid.board.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
-from rapid.board.dispatch.models import BatchKey, JobQueueTime, PoolLoad
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.patterns import VisitMode
 from rapid.definitions.pipeline.store import default_pipeline_registry, load_pipeline
 from rapid.head.chooser import ProcessingChooser
 from rapid.head.decide import GatherTimeouts, list_shedding_steps
+from rapid.job_queue.models import BatchKey, JobQueueTime, PoolLoad
 
 LSSTCAM = load_camera("LSSTCam")
 LATISS = load_camera("LATISS")

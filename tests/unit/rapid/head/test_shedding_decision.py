@@ -5,8 +5,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from rapid.board.control.models import SheddingPolicy
-from rapid.board.dispatch.models import PoolLoad
 from rapid.head.decide import CadenceEstimator, LoadShedder, predict_finish_s
+from rapid.job_queue.models import PoolLoad
 
 DETECTORS_PER_LEVEL = (189, 95, 45, 9)
 POLICY = SheddingPolicy(ladder=("ccd_checkerboard", "raft_checkerboard", "minimal"), calm_exposures=2)

@@ -7,9 +7,9 @@ import threading
 import pytest
 from typer.testing import CliRunner
 
-from rapid.board.dispatch.models import JobQueueStatus, WorkerMode, WorkerState
 from rapid.cli import app
 from rapid.errors import ConfigurationError, StoreError
+from rapid.job_queue.models import JobQueueStatus, WorkerMode, WorkerState
 from rapid.system import preparation
 from rapid.system.preparation import WorkerStartup
 from rapid.system.settings import make_settings

@@ -7,11 +7,11 @@ import pytest
 import redis
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.results.store import ResultsStore, open_results
 from tests.support.valkey import flush, serve_valkey
 

@@ -9,14 +9,14 @@ import redis
 from redis.exceptions import AuthenticationError, NoPermissionError
 
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.library import library_source
-from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, Order, WorkerMode, WorkerSpec
-from rapid.board.dispatch.restart import order_restart
-from rapid.board.dispatch.users import ROLES, read_acl_rules, render_users, user_name
-from rapid.board.dispatch.valkey import EmbeddedValkey, free_port, server_binary
 from rapid.board.requests.store import RequestQueue
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.library import library_source
+from rapid.job_queue.models import BatchKey, BatchSpec, EventKind, Order, WorkerMode, WorkerSpec
+from rapid.job_queue.restart import order_restart
+from rapid.job_queue.users import ROLES, read_acl_rules, render_users, user_name
+from rapid.job_queue.valkey import EmbeddedValkey, free_port, server_binary
 from rapid.stores.results.models import DetectorState
 from tests.support.paths import ROOT
 from tests.support.users import PASSWORDS, add_users, remove_users, url_for_role

@@ -9,12 +9,12 @@ import redis
 from rapid.board.control.backup import ControlBackup
 from rapid.board.control.models import ControlState
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import WorkerMode
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import WorkerMode
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.results.control_log import ControlLog
 from rapid.stores.results.store import ResultsStore
 from tests.support.waiting import TIMEOUT_S

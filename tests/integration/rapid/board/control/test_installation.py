@@ -8,9 +8,9 @@ import redis
 
 from rapid.board.control.rules import changed_fields
 from rapid.board.control.store import ControlStore
-from rapid.board.dispatch.models import Event, EventKind
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.job_queue.models import Event, EventKind
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.results.control_log import ControlLog
 from rapid.system.camera import load_and_register_camera
 from tests.support.night import adopt_small_camera, make_plan, take_all

@@ -16,8 +16,8 @@ import redis.asyncio
 from redis.exceptions import AuthenticationError, NoPermissionError
 from typer.testing import CliRunner
 
-from rapid.board.dispatch.valkey import free_port
 from rapid.cli import app
+from rapid.job_queue.valkey import free_port
 from tests.integration.rapid.head.requests.real_ocps import SalIndex, start_ocps
 from tests.support.failover import run_server
 from tests.support.neighbours import needs

@@ -13,11 +13,11 @@ import redis.asyncio
 from rapid.board.control.rubintv_commands import RubinTVCommands
 from rapid.board.control.rubintv_protocol import CONTROLS, KNOWN_KEYS, PREFIX, RESET_HEAD
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, Order, WorkerOrder, WorkerSpec
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, Order, WorkerOrder, WorkerSpec
+from rapid.job_queue.valkey import EmbeddedValkey
 from tests.support.users import add_users, remove_users, url_for_role
 from tests.support.valkey import serve_valkey
 from tests.support.waiting import TIMEOUT_S

@@ -10,9 +10,9 @@ from hypothesis import strategies as st
 
 from rapid.board.control.models import ControlState
 from rapid.board.control.store import BetweenPairError, ControlCommands, VersionChangedError
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind, Priority, WorkerMode, WorkerSpec
 from rapid.errors import ConfigurationError, StoreError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, EventKind, Priority, WorkerMode, WorkerSpec
 from tests.support.valkey import calls_between
 from tests.support.waiting import TIMEOUT_S
 

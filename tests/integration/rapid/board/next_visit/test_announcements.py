@@ -13,8 +13,6 @@ from fastapi import FastAPI
 from typer.testing import CliRunner
 
 from rapid.base.http.access import Access, AccessSettings
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.board.next_visit import store
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.models import LATE_ARRIVAL_MARGIN_S, NextVisit, NextVisitCanceled, extract_messages
@@ -23,6 +21,8 @@ from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
 from rapid.head.visit_routes import visit_router
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.worker.messages import Preload
 from rapid.worker.preload import Preloader
 from tests.support.valkey import serve_valkey
@@ -68,7 +68,7 @@ async def board(valkey):
 
 
 def _flush():
-    from rapid.board.dispatch.redis_operation import Command
+    from rapid.job_queue.redis_operation import Command
 
     yield Command(("FLUSHDB",))
 

@@ -14,11 +14,11 @@ import pytest
 from fastapi import FastAPI
 
 from rapid.base.http.access import Access, AccessSettings
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.next_visit import store
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.stream import VisitStream
 from rapid.head.visit_routes import visit_router
+from rapid.job_queue.client import AsyncJobQueue
 from tests.integration.rapid.board.next_visit.test_announcements import GROUP, SUMMIT_MESSAGE, TOKEN
 from tests.support.neighbours import needs, serve_app
 from tests.support.valkey import serve_valkey

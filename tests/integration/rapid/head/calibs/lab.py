@@ -14,10 +14,10 @@ from typing import Any
 import numpy as np
 from scipy.ndimage import convolve
 
-from rapid.board.dispatch.models import BatchKey, Job, Priority
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
+from rapid.job_queue.models import BatchKey, Job, Priority
 from rapid.stores.results.models import CalibRecord, DetectorResult, ExposureSummary, GatherReason
 from rapid.stores.results.store import open_results
 from rapid.worker.child import ChildWorker

@@ -18,9 +18,9 @@ import pytest
 import sqlalchemy as sa
 from astropy.io import fits
 
-from rapid.board.dispatch.models import Event, EventKind
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.models import Event, EventKind
 from rapid.stores.results import schema
 from rapid.stores.results.models import DetectorResult
 from replay.simulated.night import NightSimulator, directory_sink

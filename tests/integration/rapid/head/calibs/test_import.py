@@ -13,9 +13,9 @@ from lsst.daf.butler import Butler, CollectionType, DatasetRef, DatasetType, Fil
 from prometheus_client import REGISTRY
 from typer.testing import CliRunner
 
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.cli import app
 from rapid.definitions.duties import READ_ONLY_BUTLER_VARIABLE
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.outside.butler.calib_import import CalibFollower
 from rapid.stores.calibs.store import CalibStore
 from rapid.stores.results.models import CalibState

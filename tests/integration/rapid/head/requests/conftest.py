@@ -10,9 +10,6 @@ import pytest
 import redis
 import structlog
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
-from rapid.board.dispatch.valkey import EmbeddedValkey
 from rapid.client import AsyncRapidClient
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
@@ -22,6 +19,9 @@ from rapid.head.batch_tracker import BatchTracker
 from rapid.head.exposures import RecentExposures
 from rapid.head.requests.request_server import MAX_OPEN, RequestServer
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.outside.arrival.models import RawHeader
 from rapid.stores.results.models import DetectorResult, Provenance
 from rapid.stores.results.store import ResultsStore, open_results

@@ -4,13 +4,13 @@ from types import SimpleNamespace
 
 import pytest
 
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.pushed import read_pushed
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.process_exposures import ExposureProcessor
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec
 from tests.integration.rapid.head.requests.conftest import exposure
 
 CAMERA, VISIT = load_camera("LSSTCam"), exposure(7)

@@ -8,13 +8,13 @@ import pytest
 from typer.testing import CliRunner
 
 from rapid.board.campaign.missing_results import find_missing_results
-from rapid.board.dispatch.redo import RedoSkipped
 from rapid.board.requests.errors import BadRequestError
 from rapid.board.requests.models import RequestState
 from rapid.cli import app
 from rapid.client import RequestNotDoneError
 from rapid.definitions.exposure.naming import raw_key
 from rapid.head.batch_tracker import BatchTracker
+from rapid.job_queue.redo import RedoSkipped
 from rapid.outside.arrival.listing import RawListing
 from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
 from tests.support.night import make_plan, take_all

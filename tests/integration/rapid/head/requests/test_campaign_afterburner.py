@@ -7,13 +7,13 @@ from pathlib import Path
 
 import pytest
 
-from rapid.board.dispatch.models import BatchKey, EventKind, WorkerSpec
 from rapid.client import RequestNotDoneError
 from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.gather.afterburner import add_afterburner
 from rapid.gather.decide import summarise
 from rapid.gather.role import make_event_data
 from rapid.head.services.afterburners import AfterburnerScheduler
+from rapid.job_queue.models import BatchKey, EventKind, WorkerSpec
 from rapid.stores.products.directory import DirectoryStore
 from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
 from tests.support.waiting import TIMEOUT_S

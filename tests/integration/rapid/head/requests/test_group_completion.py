@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from rapid.board.dispatch.models import BatchKey, BatchSpec
 from rapid.board.requests.errors import BadRequestError
 from rapid.board.requests.models import RequestState
 from rapid.client import RequestNotDoneError
+from rapid.job_queue.models import BatchKey, BatchSpec
 from rapid.outside.arrival.models import RawHeader
 from tests.integration.rapid.head.requests.conftest import exposure
 from tests.integration.rapid.head.requests.test_pushed import next_record, push_as_the_ocs_does

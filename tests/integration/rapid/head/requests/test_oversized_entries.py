@@ -7,11 +7,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.redis_operation import Command
 from rapid.board.next_visit.store import follow, get_announced
 from rapid.board.requests.store import RequestQueue
 from rapid.errors import StoreError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.redis_operation import Command
 from tests.integration.rapid.head.requests.test_pushed import next_record
 from tests.support.waiting import TIMEOUT_S
 
@@ -91,7 +91,7 @@ async def test_an_oversized_announcement_counts_as_none(stage, client):
 
 @pytest.mark.parametrize("piece_bytes", [1, 3, 1 << 16])
 async def test_replies_within_the_limit_are_those_of_redis_py(stage, client, monkeypatch, piece_bytes):
-    monkeypatch.setattr("rapid.board.dispatch.shortened_replies.CHUNK_BYTES", piece_bytes)
+    monkeypatch.setattr("rapid.job_queue.shortened_replies.CHUNK_BYTES", piece_bytes)
     client.xadd("stream", {"a": "", "line\r\nbreak": b"\xff\r"})
     client.xadd("stream", {"b": "$-1\r\n"})
     calls = [("XREAD", "STREAMS", "stream", 0), ("XREAD", "STREAMS", "none", 0), ("GET", "none"), ("XLEN", "stream")]

@@ -5,8 +5,8 @@ from datetime import UTC, datetime
 import pytest
 import sqlalchemy as sa
 
-from rapid.board.dispatch.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.board.requests.models import RequestSpec
+from rapid.job_queue.models import BatchKey, BatchSpec, WorkerSpec
 from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.results import schema
@@ -286,6 +286,6 @@ async def test_batches_that_expired_from_redis_are_posted_again(night: RequestHa
 
 
 def _flush():
-    from rapid.board.dispatch.redis_operation import Command
+    from rapid.job_queue.redis_operation import Command
 
     yield Command(("FLUSHDB",))

@@ -348,7 +348,7 @@ async def test_a_plain_redis_client_can_post_a_request_and_get_its_answer(stage,
 
 
 async def test_every_key_of_requests_is_in_the_table_and_expires(stage, client):
-    from rapid.board.dispatch import keys
+    from rapid.job_queue import keys
 
     await stage.take(1)
     await stage.work()

@@ -8,11 +8,11 @@ import redis
 from lsst.daf.butler import Butler
 
 from rapid.base.runtime.tasks import background_tasks
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.leadership import Leadership
 from rapid.board.requests.pushed import read_pushed
 from rapid.board.requests.store import AsyncRequestQueue
 from rapid.definitions.camera.store import load_camera
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.leadership import Leadership
 from rapid.publish.active_optics_requests import RequestDeadlines, find_awaited_visit
 from tests.integration.rapid.head.requests.conftest import exposure
 from tests.integration.rapid.head.requests.test_pushed import next_record

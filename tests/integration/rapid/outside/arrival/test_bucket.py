@@ -15,11 +15,11 @@ from fastapi import FastAPI
 from httpx import ASGITransport
 
 from rapid.base.runtime.tasks import background_tasks
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.head.services.notifications import ForwardedNotifications, forward_to_leader
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.ingest.inspect_raw import inspect_raw
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.bucket_listing import ListedObject, list_all_objects, list_newest_objects
 from rapid.outside.arrival.models import ExpectedSensors, HeaderCorrected, RawArrived, RawQuarantined

@@ -12,7 +12,6 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 import fastavro
 import pytest
 
-from rapid.board.dispatch.board import AsyncJobQueue
 from rapid.board.next_visit.announcements import VisitAnnouncements
 from rapid.board.next_visit.models import NextVisit
 from rapid.board.next_visit.topics import VisitTopics
@@ -21,6 +20,7 @@ from rapid.errors import StoreError
 from rapid.ingest import store
 from rapid.ingest.http import NotificationEndpoint, NotificationSettings
 from rapid.ingest.topics import NotificationTopics
+from rapid.job_queue.client import AsyncJobQueue
 from rapid.outside.kafka.models import KafkaMessage, RecordOutcome
 from rapid.outside.kafka.relay import RecordHandler, RecordRelay
 from rapid.outside.kafka.subscription import Subscription

@@ -18,7 +18,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from rapid.board.dispatch.valkey import free_port
+from rapid.job_queue.valkey import free_port
 from tests.support.waiting import TIMEOUT_S
 
 

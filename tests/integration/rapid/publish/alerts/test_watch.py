@@ -14,11 +14,6 @@ from rapid.base.runtime import progress
 from rapid.base.runtime.tasks import background_tasks
 from rapid.board.control.backup import ControlBackup
 from rapid.board.control.store import AsyncControlStore
-from rapid.board.dispatch.board import AsyncJobQueue
-from rapid.board.dispatch.data_loss import read_data_loss
-from rapid.board.dispatch.memory import read_memory
-from rapid.board.dispatch.models import BatchKey, EventKind
-from rapid.board.dispatch.redis_operation import Command
 from rapid.board.health import findings
 from rapid.board.next_visit.models import NextVisit
 from rapid.board.requests.reading import read_request
@@ -33,6 +28,11 @@ from rapid.head.alerts.watch import AlertService
 from rapid.head.exposures import RecentExposures
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
 from rapid.head.services.waiting_work import WaitingWorkService
+from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.data_loss import read_data_loss
+from rapid.job_queue.memory import read_memory
+from rapid.job_queue.models import BatchKey, EventKind
+from rapid.job_queue.redis_operation import Command
 from rapid.outside.arrival.bucket import BucketSource
 from rapid.outside.arrival.lost_notifications import MAX_DELAY_S, RECOVERY_S
 from rapid.outside.arrival.models import RawHeader

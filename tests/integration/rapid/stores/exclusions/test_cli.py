@@ -6,11 +6,11 @@ from datetime import UTC, datetime
 import pytest
 from typer.testing import CliRunner
 
-from rapid.board.dispatch.board import JobQueue
-from rapid.board.dispatch.models import BatchKey, BatchSpec, EventKind
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, RapidError
+from rapid.job_queue.client import JobQueue
+from rapid.job_queue.models import BatchKey, BatchSpec, EventKind
 from rapid.stores.exclusions.models import EndedAlreadyError, ExcludedAlreadyError, ExclusionError
 from rapid.stores.results.models import ExposureSummary, GatherReason
 from rapid.stores.results.store import open_results

@@ -6,8 +6,8 @@ from datetime import UTC, datetime
 import pytest
 import redis
 
-from rapid.board.dispatch.models import EventKind
-from rapid.board.dispatch.valkey import EmbeddedValkey
+from rapid.job_queue.models import EventKind
+from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.exclusions.decide import find_next_exposure_start, parse_targets
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.results.models import DetectorState

@@ -12,9 +12,9 @@ from rapid.base.http import connection_limits, fair_queue
 from rapid.base.http.body_limit import read_request_body
 from rapid.base.http.fair_queue import FairQueue
 from rapid.base.http.http_server import HttpServer
-from rapid.board.dispatch.valkey import free_port
 from rapid.display.api.waiters import TooManyWaitersError, WaitingClients
 from rapid.display.live.single_flight import SingleFlightCache
+from rapid.job_queue.valkey import free_port
 from tests.support.waiting import TIMEOUT_S
 
 LOGIN_HEADERS = {"Authorization": "yes"}

@@ -6,7 +6,7 @@ import httpx
 import pytest
 
 from rapid.base.http.http_server import HttpServer
-from rapid.board.dispatch.valkey import free_port
+from rapid.job_queue.valkey import free_port
 from tests.support.waiting import TIMEOUT_S
 from tests.unit.rapid.base.http.test_access import make_app
 

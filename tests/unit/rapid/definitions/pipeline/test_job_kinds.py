@@ -2,9 +2,9 @@
 
 import pytest
 
-from rapid.board.dispatch.models import BatchKey
 from rapid.definitions.pipeline.store import main_pipeline, name_built_calib
 from rapid.definitions.pipeline_kinds import JobKind
+from rapid.job_queue.models import BatchKey
 from tests.support.records import make_result, make_summary
 
 SITE = """

@@ -1,1 +1,0 @@
-"""The job queue in Redis, and the operations with which processes enqueue, claim, complete and summarize jobs."""
