@@ -27,7 +27,7 @@ from payloads.verification.models import Subject
 from payloads.verification.thresholds import load_thresholds
 from rapid.alerts.past import try_rules
 from rapid.alerts.site_file import load_alerts
-from rapid.cli.judge_cameras import sort_by_camera
+from rapid.cli.judge.cameras import sort_by_camera
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import DetectorResult

@@ -22,7 +22,7 @@ from typing import Any
 
 sys.path.insert(0, str(Path(__file__).parent.parent))
 
-from rapid.cli.camera_new import infer_camera
+from rapid.cli.camera.new import infer_camera
 from replay.injection.kinds import FAULT_KINDS
 from replay.injection.series import ExposureTruth
 

@@ -83,7 +83,7 @@ def learn(
     """
     from payloads.astrometry.catalogue import write_catalogue
     from payloads.quality.reference_stars import collect_reference_stars
-    from rapid.cli.process import open_calibs, read_file
+    from rapid.cli.process.command import open_calibs, read_file
     from rapid.definitions.pipeline.store import load_pipeline
     from rapid.worker.run import PipelineRunner, RawInput
 

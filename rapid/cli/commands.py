@@ -32,38 +32,42 @@ class CommandEntry:
 
 
 COMMANDS = {
-    "up": CommandEntry("Start the live analysis and its web pages on one machine.", "rapid.cli.up:up"),
-    "judge": CommandEntry("Grade the exposures in files or folders.", "rapid.cli.judge:judge"),
+    "up": CommandEntry("Start the live analysis and its web pages on one machine.", "rapid.cli.up.command:up"),
+    "judge": CommandEntry("Grade the exposures in files or folders.", "rapid.cli.judge.command:judge"),
     "demo": CommandEntry("Play a simulated night through the whole system and watch it.", "replay.commands.demo:demo"),
-    "process": CommandEntry("Run a pipeline on raws and print the results.", "rapid.cli.process:process"),
-    "status": CommandEntry("Show the newest verdict and what needs attention.", "rapid.cli.status:status"),
+    "process": CommandEntry("Run a pipeline on raws and print the results.", "rapid.cli.process.command:process"),
+    "status": CommandEntry("Show the newest verdict and what needs attention.", "rapid.cli.status.command:status"),
     "alerts": CommandEntry("Show, acknowledge and silence alerts; test rules.", "rapid.cli.alerts:alerts_app"),
     "jobs": CommandEntry("List and retry failed jobs.", "rapid.cli.jobs:jobs_app"),
     "night": CommandEntry(
-        "Report on nights and targets; collect the files worth keeping.", "rapid.cli.night:night_app"
+        "Report on nights and targets; collect the files worth keeping.", "rapid.cli.night.command:night_app"
     ),
     "focus": CommandEntry("Advise where to set the focuser.", "rapid.cli.focus:focus"),
     "baselines": CommandEntry(
         "Show what the verdict has learned; forget a part of it.", "rapid.cli.baselines:baselines_app"
     ),
     "control": CommandEntry("Show and change how the next exposures are processed.", "rapid.cli.control:control_app"),
-    "exclude": CommandEntry("Exclude bad detectors, amplifiers and exposures.", "rapid.cli.exclude:exclude_app"),
+    "exclude": CommandEntry(
+        "Exclude bad detectors, amplifiers and exposures.", "rapid.cli.exclude.command:exclude_app"
+    ),
     "request": CommandEntry("Request extra processing of chosen exposures.", "rapid.cli.request:request_app"),
     "campaign": CommandEntry("Reprocess whole nights.", "rapid.cli.campaign:campaign_app"),
     "import": CommandEntry(
-        "Import and judge the measurements of past nights.", "rapid.cli.import_tables:import_tables"
+        "Import and judge the measurements of past nights.", "rapid.cli.import_tables.command:import_tables"
     ),
     "visit": CommandEntry("Announce exposures, so that workers load calibs early.", "rapid.cli.visit:visit"),
-    "calib": CommandEntry("Build, verify, certify and replace master calibs.", "rapid.cli.calib:calib_app"),
+    "calib": CommandEntry("Build, verify, certify and replace master calibs.", "rapid.cli.calib.command:calib_app"),
     "catalogue": CommandEntry("Make reference catalogues, for zero points.", "rapid.cli.catalogue:app"),
     "template": CommandEntry("Make sky templates, for difference images.", "rapid.cli.template:app"),
-    "sinks": CommandEntry("Show and retry deliveries to other systems.", "rapid.cli.sinks:sinks_app"),
+    "sinks": CommandEntry("Show and retry deliveries to other systems.", "rapid.cli.sinks.command:sinks_app"),
     "replay": CommandEntry("Simulate, record, play and compare nights.", "replay.cli:replay_app"),
-    "camera": CommandEntry("Show a camera, or define a new one.", "rapid.cli.camera:camera"),
+    "camera": CommandEntry("Show a camera, or define a new one.", "rapid.cli.camera.command:camera"),
     "pipeline": CommandEntry("Show a pipeline, its payloads and their settings.", "rapid.cli.pipeline:pipeline"),
     "patterns": CommandEntry("Show which detectors a CCD selection pattern selects.", "rapid.cli.patterns:patterns"),
     "config": CommandEntry("Show the settings in effect, and where they came from.", "rapid.cli.config:config"),
-    "cleanup": CommandEntry("Show or delete expired pictures, star lists and calibs.", "rapid.cli.cleanup:cleanup"),
+    "cleanup": CommandEntry(
+        "Show or delete expired pictures, star lists and calibs.", "rapid.cli.cleanup.command:cleanup"
+    ),
     "acl": CommandEntry("Print an ACL file for Redis or Valkey.", "rapid.cli.acl:acl"),
     "warm-up": CommandEntry("Compile all numba kernels before the first use.", "rapid.cli.warm_up:warm_up"),
     "cluster": CommandEntry("Manage the roles as pods on Kubernetes.", "rapid.cli.cluster:cluster_app"),
@@ -71,7 +75,7 @@ COMMANDS = {
     "worker": CommandEntry("Run a worker: process jobs.", "rapid.cli.roles:worker"),
     "gather": CommandEntry("Run a gather: combine CCD results into verdicts.", "rapid.cli.roles:gather"),
     "display": CommandEntry("Run the display: the web pages.", "rapid.cli.roles:display"),
-    "publish": CommandEntry("Publish results to RubinTV, ConsDB and others.", "rapid.cli.publish:publish"),
+    "publish": CommandEntry("Publish results to RubinTV, ConsDB and others.", "rapid.cli.publish.command:publish"),
     "ingest": CommandEntry("Ingest raws into a Butler repository.", "rapid.cli.ingest:ingest"),
 }
 

@@ -18,7 +18,7 @@ import psutil
 import redis
 from astropy.io import fits
 
-from rapid.cli.camera_new import infer_camera
+from rapid.cli.camera.new import infer_camera
 from rapid.client import RapidClient
 from rapid.stores.results.store import open_results
 from tests.chaos.losses import truncate

@@ -9,7 +9,7 @@ import numpy as np
 
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.plugin import Frame
-from rapid.cli.judge_cameras import sort_by_camera
+from rapid.cli.judge.cameras import sort_by_camera
 from rapid.definitions.camera.models import Camera
 from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
 from rapid.stores.results.store import open_results

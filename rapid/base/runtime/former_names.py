@@ -27,6 +27,37 @@ MODULES = {
     "rapid.butler": "rapid.outside.butler",
     "rapid.calibs": "rapid.stores.calibs",
     "rapid.camera": "rapid.definitions.camera",
+    "rapid.cli.calib_build": "rapid.cli.calib.build",
+    "rapid.cli.calib_redo": "rapid.cli.calib.redo",
+    "rapid.cli.calib_trend": "rapid.cli.calib.trend",
+    "rapid.cli.camera_new": "rapid.cli.camera.new",
+    "rapid.cli.cleanup_report": "rapid.cli.cleanup.report",
+    "rapid.cli.exclude_exposures": "rapid.cli.exclude.exposures",
+    "rapid.cli.import_output": "rapid.cli.import_tables.output",
+    "rapid.cli.judge_cameras": "rapid.cli.judge.cameras",
+    "rapid.cli.judge_nights": "rapid.cli.judge.nights",
+    "rapid.cli.judge_notes": "rapid.cli.judge.notes",
+    "rapid.cli.judge_output": "rapid.cli.judge.output",
+    "rapid.cli.judge_overrides": "rapid.cli.judge.overrides",
+    "rapid.cli.judge_report": "rapid.cli.judge.report",
+    "rapid.cli.night_choice": "rapid.cli.night.choice",
+    "rapid.cli.night_grade": "rapid.cli.night.grade",
+    "rapid.cli.night_keep": "rapid.cli.night.keep",
+    "rapid.cli.night_settling": "rapid.cli.night.settling",
+    "rapid.cli.night_state": "rapid.cli.night.state",
+    "rapid.cli.process_table": "rapid.cli.process.table",
+    "rapid.cli.publish_status": "rapid.cli.publish.status",
+    "rapid.cli.sinks_compare": "rapid.cli.sinks.compare",
+    "rapid.cli.status_advice": "rapid.cli.status.advice",
+    "rapid.cli.status_alerts": "rapid.cli.status.alerts",
+    "rapid.cli.status_folder": "rapid.cli.status.folder",
+    "rapid.cli.status_labels": "rapid.cli.status.labels",
+    "rapid.cli.status_last_hour": "rapid.cli.status.last_hour",
+    "rapid.cli.status_progress": "rapid.cli.status.progress",
+    "rapid.cli.status_settling": "rapid.cli.status.settling",
+    "rapid.cli.up_camera": "rapid.cli.up.camera",
+    "rapid.cli.up_guesses": "rapid.cli.up.guesses",
+    "rapid.cli.up_settings": "rapid.cli.up.settings",
     "rapid.client_tables": "rapid.client.tables",
     "rapid.control": "rapid.board.control",
     "rapid.dispatch": "rapid.job_queue",
@@ -53,6 +84,22 @@ MODULES = {
     "replay.check": "replay.checking.compare",
     "replay.nightbook": "replay.checking.golden_nights",
 }
+
+COMMAND_FOLDERS = {
+    "rapid.cli.calib",
+    "rapid.cli.camera",
+    "rapid.cli.cleanup",
+    "rapid.cli.exclude",
+    "rapid.cli.import_tables",
+    "rapid.cli.judge",
+    "rapid.cli.night",
+    "rapid.cli.process",
+    "rapid.cli.publish",
+    "rapid.cli.sinks",
+    "rapid.cli.status",
+    "rapid.cli.up",
+}
+"""The folders that were modules, and whose names are now in their module ``command``."""
 
 FORMER_NAMES = {
     "payloads.analyses": {"entries_of": "rapid.base.runtime.plugins:list_entry_points"},
@@ -305,11 +352,17 @@ def call_after_import(spec: ModuleSpec, action: Callable[[ModuleType], None]) ->
     return spec
 
 
+def _has_submodule(package: ModuleType, name: str) -> bool:
+    return find_spec(f"{package.__name__}.{name}") is not None
+
+
 def _add_former_names(module: ModuleType) -> None:
     """Add a module's entries in `FORMER_NAMES` and `FORMER_KEYWORDS` to it."""
     current_names, keywords = FORMER_NAMES.get(module.__name__, {}), FORMER_KEYWORDS.get(module.__name__, {})
 
     def get_attribute(name: str) -> Any:
+        if module.__name__ in COMMAND_FOLDERS and not name.startswith("__") and not _has_submodule(module, name):
+            return getattr(import_module(f"{module.__name__}.command"), name)
         if name not in current_names:
             raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
         target = current_names[name]
@@ -329,7 +382,7 @@ class FormerNames(MetaPathFinder):
     ) -> ModuleSpec | None:
         """Return the specification of a module that has moved or has former names; None for other modules."""
         del target
-        if fullname in FORMER_NAMES or fullname in FORMER_KEYWORDS:
+        if fullname in FORMER_NAMES or fullname in FORMER_KEYWORDS or fullname in COMMAND_FOLDERS:
             spec = PathFinder.find_spec(fullname, path)
             return None if spec is None else call_after_import(spec, _add_former_names)
         current = find_current_name(fullname)

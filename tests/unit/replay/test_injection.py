@@ -10,7 +10,7 @@ from astropy.io import fits
 from scipy import ndimage
 
 from payloads.verdict.causes import CauseKind
-from rapid.cli.camera_new import infer_camera
+from rapid.cli.camera.new import infer_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
 from replay.commands.simulate import simulate

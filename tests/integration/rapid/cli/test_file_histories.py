@@ -22,7 +22,7 @@ from typer.testing import CliRunner
 from payloads.verdict.verdict import Verdict
 from rapid.board.campaign.listings import open_listing
 from rapid.cli import app
-from rapid.cli.camera_new import add_missing_rig, write_new_camera
+from rapid.cli.camera.new import add_missing_rig, write_new_camera
 from rapid.cli.stores import Stores
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from rapid.cli import status_last_hour
+from rapid.cli.status import last_hour as status_last_hour
 
 PROGRAM = """
 import contextlib, sys, threading, time

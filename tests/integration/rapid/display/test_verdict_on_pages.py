@@ -12,8 +12,8 @@ from playwright.sync_api import expect
 
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, NotMeasured, UnmeasuredCode, Verdict
-from rapid.cli.status import _read_newest_exposure
-from rapid.cli.status_advice import word_verdict
+from rapid.cli.status.advice import word_verdict
+from rapid.cli.status.command import _read_newest_exposure
 from rapid.client import RapidClient
 from rapid.display.live.follower import EventFollower
 from rapid.display.settings import CameraLocations

@@ -4,7 +4,7 @@ import threading
 from contextlib import closing
 
 from rapid.cli.stores import Stores
-from rapid.cli.up_guesses import GuessReporter
+from rapid.cli.up.guesses import GuessReporter
 from rapid.job_queue.models import BatchKey, EventKind
 from rapid.stores.results.store import open_results
 from tests.support.records import make_summary

@@ -180,7 +180,7 @@ def test_the_status_is_a_table_on_a_terminal_and_json_otherwise(data, monkeypatc
     assert json.loads(piped)["destinations"][0]["n_sent"] == 41
 
     terminal = SimpleNamespace(isatty=lambda: True)
-    monkeypatch.setattr("rapid.cli.publish.sys", SimpleNamespace(stdout=terminal))
+    monkeypatch.setattr("rapid.cli.publish.command.sys", SimpleNamespace(stdout=terminal))
     assert json.loads(print_command(data, "publish", "--status", "--json")) == json.loads(piped)
     assert print_command(data, "publish", "--status").splitlines() == [
         "publish.1 publishes LSSTCam, night 20261120",

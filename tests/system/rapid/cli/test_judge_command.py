@@ -20,7 +20,7 @@ import pytest
 import yaml
 from astropy.io import fits
 
-from rapid.cli.camera_new import write_new_camera
+from rapid.cli.camera.new import write_new_camera
 from rapid.judging.verdicts import judge_stored_night
 from rapid.stores.results.models import CalibState
 from rapid.stores.results.store import open_results

@@ -16,7 +16,7 @@ from astropy.coordinates import FK5, SkyCoord
 from payloads.astrometry.astrometry_net import IdentifiedStars
 from payloads.astrometry.catalogue import ReferenceCatalogue, write_catalogue
 from payloads.difference.detector_wcs import fit_detector_wcs, make_detector_wcs_from_header
-from rapid.cli.camera_new import infer_camera
+from rapid.cli.camera.new import infer_camera
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.sky_folder import GAIA_FOLDER, SKY_FOLDER_VARIABLE
 from rapid.errors import StoreError

@@ -7,7 +7,7 @@ import pytest
 from payloads.mask import NO_DATA
 from payloads.quality.payload import ImageQuality, QualityConfig
 from payloads.raw.seams import find_seam, may_have_seam
-from rapid.cli.camera_new import infer_camera
+from rapid.cli.camera.new import infer_camera
 from rapid.definitions.exposure.dispersers import is_dispersed
 from rapid.definitions.exposure.header_values import HeaderValues
 from tests.support.small_cameras import write_small_camera

@@ -8,7 +8,7 @@ from astropy.io import fits
 
 from payloads.calib_packing import pack_calib
 from payloads.plugin import CalibPlane
-from rapid.cli.camera_new import write_new_camera
+from rapid.cli.camera.new import write_new_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.store import load_pipeline
 from rapid.worker.builds import run_build

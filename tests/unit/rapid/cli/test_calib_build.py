@@ -8,8 +8,8 @@ import typer
 
 from rapid.board.requests.answers import CalibAnswer
 from rapid.board.requests.models import RequestState
-from rapid.cli import calib_build
-from rapid.cli.calib_build import _format_result, _is_certified
+from rapid.cli.calib import build as calib_build
+from rapid.cli.calib.build import _format_result, _is_certified
 
 CALIB_ID = "LATISS-000-bias-20261120T200108-v1"
 

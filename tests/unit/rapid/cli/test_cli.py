@@ -9,8 +9,8 @@ import numpy as np
 import pytest
 from astropy.io import fits
 
-from rapid.cli.camera_new import write_new_camera
-from rapid.cli.up import up
+from rapid.cli.camera.new import write_new_camera
+from rapid.cli.up.command import up
 from rapid.definitions.camera.store import load_camera
 from replay.simulated.night import NightSimulator
 from replay.simulated.plan import NightPlan
@@ -171,7 +171,7 @@ def test_up_takes_its_settings_from_the_environment(arguments, expected, monkeyp
     for name, value in variables.items():
         monkeypatch.setenv(f"RAPID_{name}", value)
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr("rapid.cli.up.begin_startup", lambda: None)
+    monkeypatch.setattr("rapid.cli.up.command.begin_startup", lambda: None)
     monkeypatch.setattr("rapid.job_queue.client.JobQueue.ping", lambda _: None)
     started = Mock(side_effect=InterruptedError)
     monkeypatch.setattr("rapid.system.supervisor.Supervisor", started)

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 from astropy.io import fits
 
-from rapid.cli.camera_new import find_raws, infer_camera
-from rapid.cli.judge_cameras import sort_by_camera
-from rapid.cli.judge_notes import describe_missing_metadata
+from rapid.cli.camera.new import find_raws, infer_camera
+from rapid.cli.judge.cameras import sort_by_camera
+from rapid.cli.judge.notes import describe_missing_metadata
 from rapid.outside.arrival.decide import FileKind
 from rapid.outside.arrival.inspect_file import inspect_file
 from rapid.outside.arrival.link_folders import update_links

@@ -1,6 +1,6 @@
 """On a terminal, `rapid process` prints a short table of titled numbers with units."""
 
-from rapid.cli.process_table import format_result
+from rapid.cli.process.table import format_result
 from rapid.definitions.metrics import describe
 from tests.support.records import make_result
 

@@ -6,7 +6,7 @@ import pytest
 import typer
 
 from rapid.cli import app
-from rapid.cli.up_settings import _make_raws_folder
+from rapid.cli.up.settings import _make_raws_folder
 from rapid.errors import ConfigurationError
 from rapid.system.default_camera import report_default_camera
 from rapid.system.running_system import RUNNING_FILE, write_running_settings

@@ -4,7 +4,7 @@ from datetime import timedelta
 
 import pytest
 
-from rapid.cli.camera_new import infer_camera
+from rapid.cli.camera.new import infer_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.reader import read_info
 from rapid.head.raw_update import RawUpdate

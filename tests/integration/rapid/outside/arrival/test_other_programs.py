@@ -8,10 +8,10 @@ import pytest
 from astropy.io import fits
 from xisf import XISF
 
-from rapid.cli.camera_new import infer_camera
-from rapid.cli.judge_cameras import sort_by_camera
-from rapid.cli.up_camera import find_folder_camera
-from rapid.cli.up_guesses import revise_definitions
+from rapid.cli.camera.new import infer_camera
+from rapid.cli.judge.cameras import sort_by_camera
+from rapid.cli.up.camera import find_folder_camera
+from rapid.cli.up.guesses import revise_definitions
 from rapid.definitions.exposure.processed_files import load_rules
 from rapid.definitions.exposure.reader import read_info
 from rapid.definitions.pipeline.store import load_pipeline

@@ -9,7 +9,7 @@ from typer.testing import CliRunner
 
 from rapid.cli import app as root_app
 from rapid.cli.alerts import alerts_app
-from rapid.cli.night import night_app
+from rapid.cli.night.command import night_app
 from rapid.errors import BadRequestError
 from tests.integration.rapid.publish.alerts.conftest import EXAMPLE_RULES, make_judged_summary
 from tests.integration.rapid.publish.alerts.test_messages import BAD, set_conditions

@@ -7,7 +7,7 @@ import pytest
 from payloads.verdict.verdict import Cause, Evidence, NotMeasured, Verdict
 from rapid.alerts.exposures import AlertExposure
 from rapid.alerts.monitor import AlertMonitor
-from rapid.cli.status_advice import word_verdict
+from rapid.cli.status.advice import word_verdict
 from rapid.reports.handover import make_handover
 from rapid.reports.page import render_handover
 from rapid.stores.alerts.night_state import NightState, NightStateChange

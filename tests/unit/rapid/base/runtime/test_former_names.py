@@ -57,3 +57,14 @@ def test_a_module_of_a_package_that_moved_is_not_loaded_twice():
 def test_a_former_name_can_be_run_as_a_program():
     done = subprocess.run([sys.executable, "-m", "rapid.wiring.pools"], capture_output=True, check=False)
     assert done.returncode == 0, done.stderr
+
+
+def test_a_command_that_became_a_folder_keeps_its_names():
+    from rapid.cli.judge import command, judge
+
+    assert judge is command.judge
+
+
+def test_the_job_queue_can_be_imported_from_its_former_modules():
+    for former in ("rapid.dispatch.board", "rapid.board.dispatch.board"):
+        assert importlib.import_module(former) is importlib.import_module("rapid.job_queue.client")

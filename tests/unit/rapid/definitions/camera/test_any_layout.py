@@ -6,7 +6,7 @@ from astropy.io import fits
 
 from payloads.isr.assemble import assemble
 from payloads.raw.segments import SegmentReader
-from rapid.cli.camera_new import explain_read_failure, write_new_camera
+from rapid.cli.camera.new import explain_read_failure, write_new_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.fits_header import scan

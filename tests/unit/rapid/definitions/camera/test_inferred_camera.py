@@ -9,8 +9,8 @@ from astropy.coordinates import Angle
 from astropy.io import fits
 from astropy.time import Time
 
-from rapid.cli.camera_new import infer_camera
-from rapid.cli.up_camera import find_folder_camera
+from rapid.cli.camera.new import infer_camera
+from rapid.cli.up.camera import find_folder_camera
 from rapid.definitions.camera.store import load_camera, load_guesses
 from rapid.errors import NotFoundError
 from tests.support.raws import make_raw, raw_name

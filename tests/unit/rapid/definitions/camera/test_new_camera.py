@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 from astropy.io import fits
 
-from rapid.cli.camera_new import write_new_camera
+from rapid.cli.camera.new import write_new_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.reader import read_info
 from rapid.errors import NotFitsError, RefusedError, WrongCameraError

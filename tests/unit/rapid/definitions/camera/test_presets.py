@@ -21,7 +21,7 @@ from astropy.io import fits
 from typer.testing import CliRunner
 
 from rapid.cli import app
-from rapid.cli.camera_new import camera_from_preset, write_new_camera
+from rapid.cli.camera.new import camera_from_preset, write_new_camera
 from rapid.definitions.camera.sections import parse_section
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.reader import read_info

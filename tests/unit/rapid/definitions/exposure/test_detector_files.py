@@ -7,7 +7,7 @@ import pytest
 from astropy.io import fits
 
 from payloads.raw.segments import SegmentReader
-from rapid.cli.camera_new import write_new_camera
+from rapid.cli.camera.new import write_new_camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.detector_files import extract_hdus, find_detector_hdus, name_exposure_files
 from rapid.definitions.exposure.fits_header import scan

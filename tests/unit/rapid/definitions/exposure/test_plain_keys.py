@@ -2,7 +2,7 @@
 
 import pytest
 
-from rapid.cli.camera_new import infer_camera
+from rapid.cli.camera.new import infer_camera
 from rapid.definitions.exposure.card_parsing import parse_cards
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.processed_files import list_applied_calibs

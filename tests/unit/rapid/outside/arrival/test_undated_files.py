@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from astropy.io import fits
 
-from rapid.cli.camera_new import infer_camera
+from rapid.cli.camera.new import infer_camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.reader import read_info
 from rapid.definitions.exposure.times import tai_to_utc

@@ -1,0 +1,189 @@
+"""`rapid calib build` and `rapid calib import`: make master calibs, or take them from a Butler repository."""
+
+from datetime import datetime, timedelta
+from pathlib import Path
+from typing import TYPE_CHECKING, Annotated, Any
+
+import typer
+
+from rapid.base.text.plurals import pluralize
+from rapid.cli.calib.trend import parse_detector
+from rapid.cli.exposure_names import EXPOSURES_HELP, resolve_exposures
+from rapid.cli.options import AsJson
+from rapid.cli.output import print_json, print_note
+from rapid.cli.request import EXIT_NOT_DONE, parse_payload_config, wait_for_request
+from rapid.cli.stores import LiveStores, whoami
+from rapid.definitions.calib_kinds import CALIB_KINDS
+from rapid.errors import ConfigurationError, RapidError
+
+if TYPE_CHECKING:
+    from rapid.board.requests.answers import CalibAnswer
+
+DEADLINE_S = 4 * 3600.0
+"""Timeout of a build [s]. It is enough for twenty exposures of a whole focal plane, even if a night's jobs go first."""
+
+MAX_LINES_SHOWN = 20
+"""Maximum number of lines in each list of the text output."""
+
+RECERTIFY_COMMANDS = {"withdrawn": "rapid calib exclude {} --undo", "rejected": "rapid calib certify {} --reason WHY"}
+"""The command that certifies a withdrawn or a rejected calib again, by the calib's state."""
+
+
+def build(
+    stores: LiveStores,
+    kind: Annotated[str, typer.Argument(help=f"Kind of calib: {', '.join(CALIB_KINDS)}.")],
+    exposures: Annotated[list[str] | None, typer.Option("--exposure", "-e", help=EXPOSURES_HELP)] = None,
+    next_n: Annotated[
+        int | None, typer.Option("--next", help="Use the next N exposures of the matching image type.")
+    ] = None,
+    group: Annotated[
+        str | None, typer.Option(help="Use the exposures with this GROUPID, including future ones.")
+    ] = None,
+    detectors: Annotated[
+        str | None,
+        typer.Option(
+            help="Detectors, as a CCD selection expression (see `rapid patterns`); all science detectors by default."
+        ),
+    ] = None,
+    config: Annotated[
+        list[str] | None,
+        typer.Option("--config", "-c", help="A setting of the build, as SETTING=VALUE; may be repeated."),
+    ] = None,
+    wait: Annotated[bool, typer.Option("--wait/--no-wait", help="Wait for the result.")] = True,
+    timeout: Annotated[float, typer.Option(min=0.001, help="Timeout [s].")] = DEADLINE_S,
+    as_json: AsJson = False,
+) -> None:
+    """Build and verify a calib.
+
+    Example: rapid calib build bias -e 2026112000001-2026112000020
+
+    A calib that passes is certified, and one that fails is stored as rejected. The exit status is 0 if it is certified,
+    1 if it is not, and 3 after a timeout.
+    """
+    from rapid.board.requests.models import Combine, RequestState
+    from rapid.client import make_spec
+
+    if kind not in CALIB_KINDS:
+        raise ConfigurationError("kind", f"{kind!r} is not one of {', '.join(CALIB_KINDS)}")
+    request_fields: dict[str, Any] = {
+        "combine": f"build_{kind}",
+        "deadline_s": DEADLINE_S,
+        "label": f"build {kind}",
+    }
+    if exposures:
+        request_fields["exposures"] = resolve_exposures(exposures, stores)
+    input_image_types = sorted(image_type.value for image_type in Combine(f"build_{kind}").input_types)
+    type_filter = {"image_type": input_image_types[0]} if len(input_image_types) == 1 else {}
+    if next_n is not None:
+        request_fields["next"] = {"n": next_n, **type_filter}
+    if group is not None:
+        request_fields["group"] = {"group_id": group, **type_filter}
+    if detectors is not None:
+        request_fields["detectors"] = detectors
+    if config:
+        request_fields["config"] = parse_payload_config([f"build_{kind}.{item}" for item in config])
+    request = stores.client.submit(make_spec(**request_fields))
+    record = wait_for_request(stores.client, request.ticket, should_wait=wait, timeout_s=timeout, as_json=as_json)
+    if as_json:
+        print_json(record.model_dump(mode="json", exclude_none=True))
+    elif record.error is not None:
+        print_note(record.error.message)
+    result = record.answer.calib if record.answer else None
+    if result is not None and not as_json:
+        print(_format_result(result))
+    if record.state is not RequestState.DONE or result is None or not _is_certified(result):
+        raise typer.Exit(EXIT_NOT_DONE)
+
+
+def _is_certified(result: "CalibAnswer") -> bool:
+    return result.passed and not RECERTIFY_COMMANDS.keys() & set(result.states.values())
+
+
+def _format_result(result: "CalibAnswer") -> str:
+    outcome_text = "passed" if result.passed else f"did not pass ({result.outcome.replace('_', ' ')})"
+    lines = [
+        f"{result.kind} of {pluralize(len(result.inputs), 'exposure')}, {pluralize(len(result.calib_ids), 'detector')}, {pluralize(result.n_amps, 'amplifier')}: {outcome_text}"
+    ]
+    # An unconfirmed calib is stored as rejected, but may be in use. Its reason follows instead of that state.
+    states = {name: f" {state}" for name, state in result.states.items() if name not in result.not_tested}
+    lines += [
+        f"  {name}: {calib_id}{states.get(name, '')}"
+        for name, calib_id in list(result.calib_ids.items())[:MAX_LINES_SHOWN]
+    ]
+    for failure in result.failures[:MAX_LINES_SHOWN]:
+        location = f"{failure.detector} {failure.amp}".rstrip()
+        lines.append(
+            f"  {location} {failure.test}: {failure.value:.4g}, limit {failure.limit:.4g}"
+            if failure.value is not None and failure.limit is not None
+            else f"  {location} {failure.test}"
+        )
+    lines += [f"  {name}: {reason}" for name, reason in list(result.not_tested.items())[:MAX_LINES_SHOWN]]
+    # A build that reproduces a withdrawn or rejected calib does not certify it again, so say how to do that.
+    # Calibs that failed verification are left out here, because they are listed above.
+    passed_detectors = result.calib_ids.keys() - result.failing_amps.keys() - result.not_tested.keys()
+    for state, command in RECERTIFY_COMMANDS.items():
+        if identical_calib_ids := sorted(
+            result.calib_ids[name] for name in passed_detectors if result.states.get(name) == state
+        ):
+            certify_command = command.format(identical_calib_ids[0])
+            lines.append(
+                f"  {len(identical_calib_ids)} identical calibs remain {state}; to certify them again: {certify_command}"
+            )
+    return "\n".join(lines)
+
+
+def import_calibs(
+    stores: LiveStores,
+    repository: Annotated[str, typer.Argument(help="Root or label of the Butler repository.")],
+    collection: Annotated[str, typer.Option(help="Calibration collection or chain; CAMERA/calib by default.")] = "",
+    kind: Annotated[str | None, typer.Option(help="Only this kind: bias, dark, flat or defects.")] = None,
+    detector: Annotated[str | None, typer.Option(help="Only this detector: R22_S11 or 94.")] = None,
+    at: Annotated[
+        datetime | None, typer.Option(help="Import the calibs valid at this time [TAI]; now by default.")
+    ] = None,
+) -> None:
+    """Import the certified biases, darks, flats and defects of a Butler repository.
+
+    Example: rapid calib import /repo/main --collection LSSTCam/calib
+    """
+    from rapid.definitions.exposure.times import leap_seconds
+    from rapid.outside.butler.calib_import import import_calib
+    from rapid.outside.butler.certified_calibs import KINDS, find_certified
+    from rapid.outside.butler.lazy_import import close_butler, daf_butler
+    from rapid.outside.butler.repository import open_reader
+    from rapid.stores.calibs.store import CalibStore
+
+    if Path(repository).suffix.lower() in {".fits", ".fit", ".fts", ".fz", ".xisf"}:
+        advice = "a master of another program needs no import: copy it into the folder of the raws"
+        raise ConfigurationError("repository", f"{repository} is not a Butler repository; {advice}")
+    if kind is not None and kind not in KINDS:
+        raise ConfigurationError("--kind", f"{kind!r} cannot be imported: use one of {', '.join(KINDS)}")
+    store = CalibStore(stores.settings.calibs, stores.results)
+    collection = collection or f"{stores.camera.name}/calib"
+    detector_id = None if detector is None else parse_detector(stores.camera, detector)
+    at = at or stores.now.replace(tzinfo=None) + timedelta(seconds=leap_seconds(stores.now))  # now, in TAI
+    butler = open_reader(repository)
+    imported_ids, n_failed = [], 0
+    try:
+        certified_calibs = find_certified(butler, collection, stores.camera, kinds=[kind] if kind else KINDS, at=at)
+        for calib in (calib for calib in certified_calibs if detector_id in {None, calib.detector.id}):
+            try:
+                record = import_calib(butler, calib, store, stores.results, camera=stores.camera, author=whoami())
+            except (RapidError, OSError, ValueError) as error:
+                n_failed += 1
+                print_note(f"the {calib.kind} of {calib.detector.name} was not imported: {error}")
+                continue
+            imported_ids.append(record.calib_id)
+            print(f"{record.state.value:11}{record.calib_id}")
+    except daf_butler().MissingCollectionError as error:
+        raise ConfigurationError("--collection", f"{repository} has no collection {collection}") from error
+    finally:
+        close_butler(butler)
+    if imported_ids:
+        stores.notify("calib_certified", what="certify", calibs=imported_ids)
+    elif not n_failed:
+        raise ConfigurationError(
+            "--collection", f"{collection} has no such calib that is valid at {at:%Y-%m-%dT%H:%M:%S}"
+        )
+    if n_failed:
+        raise typer.Exit(1)

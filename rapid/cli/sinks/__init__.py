@@ -1,0 +1,1 @@
+"""The command `rapid sinks`."""

@@ -1,0 +1,227 @@
+"""`rapid sinks`: show and retry deliveries of results to other systems ("sinks"), and export an exposure's metrics."""
+
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+from typing import Annotated, Any
+
+import typer
+
+from rapid.base.text.plain_text import one_line
+from rapid.board.publishing.status import DestinationStatus, PublishStatus
+from rapid.board.publishing.store import get_status
+from rapid.cli.exposure_names import resolve_exposure
+from rapid.cli.options import AsJson, DataFolderOption
+from rapid.cli.output import print_list, print_note, print_result
+from rapid.cli.publish.status import list_publish_notes
+from rapid.cli.shared_options import CommandGroup, OpenedBy
+from rapid.cli.sinks.compare import compare
+from rapid.cli.stores import DataStores, Stores
+from rapid.errors import ConfigurationError, NotFoundError, StoreError
+from rapid.publish.metric_stores.documents import make_documents
+from rapid.publish.metric_stores.verify_job import to_verify_text
+from rapid.stores.products.naming import summary_key
+from rapid.stores.results.changes import DeliveryLedger, DueSummary
+
+sinks_app = CommandGroup("Show the outbox: results that wait for delivery to other systems.")
+
+RUBINTV = "rubintv"
+"""The only sink that the results store does not track, because other programs may change its bucket."""
+
+BUCKETS = (RUBINTV, "rubintv_copy")
+
+
+def _open_stores(data: DataFolderOption = None) -> Stores:
+    return Stores(None, data=data)
+
+
+SinkStores = Annotated[Stores, OpenedBy(_open_stores)]
+"""The first parameter of a command that covers all cameras of a data folder."""
+
+
+def _read_role_status(stores: Stores) -> PublishStatus | None:
+    """Return the status of the publish role, which alone knows RubinTV's bucket. Print a note if that remains unknown."""
+    settings = stores.settings
+    if "redis_url" not in settings.model_fields_set and not settings.publish_rubintv:
+        return None  # the command is only used on a data folder
+    try:
+        role_status = stores.job_queue.execute(get_status)
+    except StoreError as error:
+        print_note(f"the state of {RUBINTV} is unknown: {error.message}")
+        return None
+    if settings.publish_rubintv and not _list_buckets(role_status):
+        print_note(f"the state of {RUBINTV} is unknown: no publish role reports on it")
+    return role_status
+
+
+def _list_buckets(role_status: PublishStatus | None, sink: str = "") -> list[DestinationStatus]:
+    """Return the states of RubinTV's bucket and of its copy, or of the one that is named."""
+    destinations = role_status.destinations if role_status else ()
+    return [entry for entry in destinations if entry.name in BUCKETS and sink in {"", entry.name}]
+
+
+def _list_rubintv_totals(role_status: PublishStatus | None) -> Iterator[dict[str, Any]]:
+    """Yield RubinTV's rows of `status`, if its state is known."""
+    if role_status is None:
+        return
+    for bucket in _list_buckets(role_status):
+        oldest = datetime.fromtimestamp(role_status.at_ms / 1000, UTC) - timedelta(seconds=bucket.oldest_s)
+        yield {
+            "sink": bucket.name,
+            "camera": role_status.camera,
+            "n_waiting": bucket.n_waiting,
+            "oldest": oldest.isoformat(timespec="seconds") if bucket.n_waiting else None,
+            "n_dead": bucket.n_dead,
+            "n_sent": bucket.n_sent,
+        }
+
+
+def _list_rubintv_failures(bucket: DestinationStatus, *, limit: int) -> Iterator[dict[str, Any]]:
+    """Yield a bucket's rows of `list_failed`, newest first."""
+    for message in sorted(bucket.dead, key=lambda message: message.at, reverse=True)[:limit]:
+        died_at = message.at.isoformat(timespec="seconds")
+        yield {
+            "sink": bucket.name,
+            "what": message.key,
+            "died_at": died_at,
+            "why": message.error,
+            "n_documents": 0,
+            "file": "",
+        }
+
+
+def _list_destinations(deliveries: DeliveryLedger, sink: str = "") -> list[tuple[str, tuple[str, str]]]:
+    """Open the record of deliveries. Yield it with a (sink name, (destination, camera)) pair for each selected sink.
+
+    The sink name, such as ``influx``, is the first word of the destination.
+    """
+    destinations = [(destination[0].partition(" ")[0], destination) for destination in deliveries.list_destinations()]
+    selected = [(name, destination) for name, destination in destinations if sink in {"", name}]
+    if sink not in {"", *BUCKETS} and not selected:
+        names = ", ".join(sorted({name for name, _ in destinations})) or "none"
+        raise ConfigurationError("sink", f"nothing was sent to {sink[:60]!r} (known: {names})")
+    return selected
+
+
+@sinks_app.command("status")
+def status(stores: SinkStores, as_json: AsJson = False) -> None:
+    """Show how many results wait for each system, and the last errors of destinations and alert receivers.
+
+    Example: rapid sinks status --json
+    """
+    deliveries, rows = DeliveryLedger(stores.results.engine), []
+    for name, destination in _list_destinations(deliveries):
+        n_waiting, oldest = deliveries.waiting(*destination)
+        since = oldest.isoformat(timespec="seconds") if oldest else None
+        n_failed = len(deliveries.list_rejected(*destination))
+        rows.append(
+            {"sink": name, "camera": destination[1], "n_waiting": n_waiting, "oldest": since, "n_dead": n_failed}
+        )
+    role_status = _read_role_status(stores)
+    rows += _list_rubintv_totals(role_status)
+
+    def format_row(row: dict[str, Any]) -> str:
+        since = f" since {row['oldest']}" if row["oldest"] else ""
+        sent = f", sent: {row['n_sent']}" if "n_sent" in row else ""
+        return f"{row['sink']:12} {row['camera']:10} waiting: {row['n_waiting']}{since}, failed: {row['n_dead']}{sent}"
+
+    print_list(
+        rows,
+        format_row,
+        as_json=as_json,
+        if_empty=f"no deliveries are recorded; those to {RUBINTV} are shown only while the publish role runs",
+    )
+    if not as_json and role_status and (notes := list_publish_notes(role_status)):
+        print("", *notes, sep="\n")
+
+
+def _describe_contents(stores: Stores, camera: str, undelivered: DueSummary) -> dict[str, int | str]:
+    """Return the number of metric documents that an undelivered result has, and the location of its summary file."""
+    from rapid.stores.products.store import open_products, url_to_path
+
+    run_and_pipeline: dict[str, Any] = {"run": undelivered.run, "pipeline": undelivered.pipeline}
+    summary = stores.results.latest_summary(camera, undelivered.exposure, **run_and_pipeline)
+    if summary is None:  # the result is a calib, or it was deleted
+        return {"n_documents": 0, "file": ""}
+    documents = make_documents(summary, stores.results.results(undelivered.exposure, camera=camera, **run_and_pipeline))
+    url = open_products(stores.settings.products).url(summary_key(summary))
+    return {"n_documents": len(documents), "file": str(url_to_path(url)) if url.startswith("file:") else url}
+
+
+@sinks_app.command("failed")
+def list_failed(
+    stores: SinkStores,
+    sink: Annotated[
+        str, typer.Argument(help="Sink: rubintv, consdb, influx, sasquatch or butler; all by default.")
+    ] = "",
+    limit: Annotated[int, typer.Option(min=1, max=1000, help="Maximum number of rows for each sink.")] = 50,
+    as_json: AsJson = False,
+) -> None:
+    """List results that another system refused, newest first.
+
+    Example: rapid sinks failed influx
+    """
+    deliveries = DeliveryLedger(stores.results.engine)
+    rows = [
+        {
+            "sink": name,
+            "what": failure.due.name,
+            "died_at": failure.at.isoformat(timespec="seconds"),
+            "why": failure.error,
+            **(_describe_contents(stores, destination[1], failure.due) if as_json else {}),
+        }
+        for name, destination in _list_destinations(deliveries, sink)
+        for failure in deliveries.list_rejected(*destination, limit=limit)
+    ]
+    if sink in {"", *BUCKETS}:
+        for bucket in _list_buckets(_read_role_status(stores), sink):
+            rows += _list_rubintv_failures(bucket, limit=limit)
+
+    def format_row(row: dict[str, Any]) -> str:
+        return f"{row['died_at']}  {row['sink']:10} {one_line(row['what'])}: {one_line(row['why'])}"
+
+    print_list(rows, format_row, as_json=as_json, if_empty="nothing has failed")
+
+
+@sinks_app.command("retry")
+def retry(
+    stores: SinkStores,
+    sink: Annotated[str, typer.Argument(help="Sink: consdb, influx, sasquatch or butler.")],
+    as_json: AsJson = False,
+) -> None:
+    """Retry the failed deliveries to a sink. The publish role sends them within 10 s.
+
+    Example: rapid sinks retry influx
+    """
+    if sink in BUCKETS:
+        raise ConfigurationError(
+            "sink", f"{RUBINTV} is compared with its bucket instead: run rapid publish --night DAY"
+        )
+    deliveries = DeliveryLedger(stores.results.engine)
+    n_retried = sum(deliveries.retry_rejected(*destination) for _, destination in _list_destinations(deliveries, sink))
+    print_result({"sink": sink, "n_revived": n_retried}, f"queued again: {n_retried}", as_json=as_json)
+
+
+sinks_app.command("compare")(compare)
+
+
+@sinks_app.command("export")
+def export(
+    stores: DataStores,
+    exposure: Annotated[str, typer.Argument(help="Exposure: its id, file name, time or number.")],
+    pipeline: Annotated[str, typer.Option(help="Only the metrics of this pipeline.")] = "",
+) -> None:
+    """Print the metrics of an exposure as lsst.verify jobs in JSON.
+
+    Example: rapid sinks export 2026112000012
+    """
+    exposure_id, documents = resolve_exposure(exposure, stores), []
+    camera_name, results = stores.camera.name, stores.results
+    for summary in results.summary_versions(camera_name, exposure_id):
+        newest = results.latest_summary(camera_name, exposure_id, pipeline=summary.pipeline, run=summary.run)
+        if newest is None or newest.version != summary.version or (pipeline and summary.pipeline != pipeline):
+            continue
+        detector_results = results.results(exposure_id, camera=camera_name, run=summary.run, pipeline=summary.pipeline)
+        documents += make_documents(summary, detector_results)
+    if not documents:
+        raise NotFoundError("summary of exposure", exposure_id, camera_name)
+    print(to_verify_text(documents))

@@ -1,0 +1,86 @@
+"""Read the newest measurements for `rapid status`, which must work even if the results store does not respond."""
+
+import contextlib
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from rapid.cli.timeouts import STORE_TIMEOUT_S, call_with_timeout
+from rapid.errors import RapidError
+
+if TYPE_CHECKING:
+    from rapid.system.role_settings import RoleSettings
+
+MAX_SUMMARIES = 500
+"""Number of summaries that are read: an hour of exposures at a cadence of 15 s, each with two pipelines."""
+
+
+@dataclass(frozen=True)
+class RecentResults:
+    """An exposure's verdict and FWHM as the pages show them, and what changed in the last hour.
+
+    ``fwhm`` is None if the FWHM has missed its limit, because the verdict then says what is wrong with the stars.
+    """
+
+    verdict: str | None = None
+    observer_grade: str | None = None
+    fwhm: str | None = None
+    last_hour: str | None = None
+    not_redone: str | None = None
+    kept_detectors: frozenset[int] = frozenset()
+
+
+def read_recent_results(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResults:
+    """Return the results around an exposure. They are empty if the store fails, which the alerts' line reports."""
+    try:
+        return call_with_timeout(_read, settings, camera, exposure_id)
+    except TimeoutError:  # This read is longer than that of the alerts, which may succeed.
+        return RecentResults(last_hour=f"not read within {STORE_TIMEOUT_S:g} s.")
+    except (RapidError, OSError):
+        return RecentResults()
+
+
+def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResults:
+    from rapid.stores.results.location import is_missing_database
+
+    if is_missing_database(settings.results):
+        return RecentResults()
+    from payloads.last_hour import PERIOD, describe_last_hour, format_fwhm, get_fwhm
+    from payloads.night.exposures import begin_utc, find_check
+    from payloads.verdict.grades import LimitedQuantity
+    from rapid.cli.night.settling import apply_hindsight
+    from rapid.cli.status.advice import word_verdict
+    from rapid.definitions.camera.store import load_camera
+    from rapid.definitions.exposure.ids import exposure_id_to_day_obs
+    from rapid.head.calibs.late_calibs import MAX_EARLIER_NIGHTS
+    from rapid.head.unprocessed import describe_not_redone
+    from rapid.stores.nightlog.night import Night, grade_night
+    from rapid.stores.results.store import open_results
+
+    has_pixel_scale, day_obs = load_camera(camera).has_pixel_scale, exposure_id_to_day_obs(exposure_id)
+    with contextlib.closing(open_results(settings.results)) as results:
+        summaries = results.summaries(camera, day_obs=day_obs, limit=MAX_SUMMARIES)
+        days = [night for night, _ in results.nights(camera)[: MAX_EARLIER_NIGHTS + 1]]
+        not_redone = describe_not_redone(results, camera, days)
+        end = max(filter(None, map(begin_utc, Night.of(summaries).in_focus)), default=None)
+        if end:
+            recent = [
+                summary
+                for summary in summaries
+                if (begin_utc(summary) or end) >= end - PERIOD or summary.exposure == exposure_id
+            ]
+            summaries = apply_hindsight(results, recent, load_camera(camera), settings)
+        night = grade_night(results, camera, day_obs, summaries)
+        newest = next((exposure for exposure in night.exposures if exposure.exposure == exposure_id), None)
+        verdict = word_verdict(newest.verdict, newest, results) if newest and newest.verdict else None
+    last_hour = describe_last_hour(night, has_pixel_scale=has_pixel_scale)
+    on_fwhm = find_check(newest, LimitedQuantity.IMAGE_QUALITY) if newest else None
+    is_in_verdict = on_fwhm is not None and on_fwhm.judgement.is_miss
+    fwhm = get_fwhm(newest) if newest and newest.is_sky and not is_in_verdict else None
+    return RecentResults(
+        verdict=verdict,
+        observer_grade=night.override_reasons.get(exposure_id),
+        fwhm=format_fwhm(fwhm, has_pixel_scale=has_pixel_scale) if fwhm else None,
+        last_hour=last_hour.text if last_hour else None,
+        not_redone=not_redone,
+        kept_detectors=frozenset(newest.not_redone if newest else ()),
+    )
