@@ -35,6 +35,11 @@ class Standing(StrEnum):
     DECIDED = "decided"
     """A person has set its state, or in version 0.6.0 the sky."""
 
+    @property
+    def awaits_sky(self) -> bool:
+        """Whether it disagrees with its rival, so that images of the sky compare them."""
+        return self in {Standing.UNCONFIRMED, Standing.PROVISIONAL}
+
     def describe(self, state: str) -> str:
         """Return the word for people on a calib with this standing and a stored state."""
         return state if self in {Standing.ADMITTED, Standing.DECIDED} else self.value

@@ -204,7 +204,7 @@ class JobQueueCommands(WorkerCommands):
         """Claim the newest gather that is due, and wait for one if necessary; None after the timeout."""
         deadline = time.monotonic() + timeout_s
         while True:
-            reply = yield self._fcall("claim_gather", gatherer_id, lease_ms, 1)
+            reply = yield self._fcall("claim_gather", gatherer_id, lease_ms)
             if reply[0] == 0:
                 return decode_gather(reply)
             remaining = deadline - time.monotonic()

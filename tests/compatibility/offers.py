@@ -19,7 +19,18 @@ from tests.compatibility import external_interfaces, python_names
 from tests.compatibility.offer import Offer, find_breaks, read_line, read_text, write_text
 
 FOLDER = Path(__file__).parent
-COMMITS = ("e761e73", "2e0fdabf", "2dc2454f", "b122d50d", "4b31ace8", "780951ec", "354c2a43", "1ca9a94a", "cb0f03b2")
+COMMITS = (
+    "e761e73",
+    "2e0fdabf",
+    "2dc2454f",
+    "b122d50d",
+    "4b31ace8",
+    "780951ec",
+    "354c2a43",
+    "1ca9a94a",
+    "cb0f03b2",
+    "f5ea1961",
+)
 """The earlier releases, oldest first."""
 
 PREVIOUS_COMMIT = COMMITS[-1]

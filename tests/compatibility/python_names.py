@@ -1,17 +1,21 @@
 """List the public names of Python modules: functions, constants, and classes with their members."""
 
+import contextlib
 import dis
 import enum
+import functools
 import inspect
 import pkgutil
 import re
 from collections.abc import Callable, Iterator
 from types import ModuleType
-from typing import Any
+from typing import Any, get_args, get_type_hints
 
 PACKAGES = ("rapid", "payloads", "replay")
 SUPPLIED = ("Span",)
 """Protocols that the project implements and users only call. A new member breaks no user's code; a lost one does."""
+PARTS_DEPTH = 2
+"""Number of attributes through which a public class leads to others, as in ``CalibRecord.admission.standing``."""
 
 
 def list_documented_modules(page: str) -> Iterator[str]:
@@ -51,6 +55,7 @@ def describe(module: ModuleType, name: str) -> Iterator[str]:
     value = getattr(module, name)
     if inspect.isclass(value):
         yield from describe_class(name, value)
+        yield from describe_parts(name, value, depth=PARTS_DEPTH)
     elif callable(value):
         arguments = arguments_of(value)
         yield f"{name}{arguments}"
@@ -67,9 +72,8 @@ def describe_class(name: str, kind: type) -> Iterator[str]:
     yield name if is_protocol or issubclass(kind, enum.Enum) else f"{name}{arguments_of(kind)}"
     attributes = set()
     duties = set(getattr(kind, "__abstractmethods__", ()))
-    ours = [base for base in kind.__mro__ if base.__module__.split(".")[0] in PACKAGES]
-    for base in ours:
-        members = {member for member in [*vars(base), *inspect.get_annotations(base)] if is_public(member)}
+    for base in filter(is_ours, kind.__mro__):
+        members = list_members(base)
         if is_protocol:
             duties |= members
         for member in members:
@@ -83,6 +87,48 @@ def describe_class(name: str, kind: type) -> Iterator[str]:
         yield f"{name} has {' '.join(sorted(attributes))}"
     if duties and name not in SUPPLIED:
         yield f"{name} needs {' '.join(sorted(duties))}"
+
+
+def describe_parts(path: str, kind: type, *, depth: int) -> Iterator[str]:
+    """Yield the members of the classes that attributes lead to. They are listed by path, so the classes may be renamed."""
+    for attribute, annotation in sorted(read_attribute_types(kind).items()):
+        for part in find_own_classes(annotation):
+            members = {name for base in part.__mro__ if is_ours(base) for name in list_members(base)}
+            if members:
+                yield f"{path}.{attribute} has {' '.join(sorted(members))}"
+            if depth > 1:
+                yield from describe_parts(f"{path}.{attribute}", part, depth=depth - 1)
+
+
+def is_ours(kind: type) -> bool:
+    """Return whether a class is one of this project."""
+    return kind.__module__.split(".")[0] in PACKAGES
+
+
+def list_members(kind: type) -> set[str]:
+    """Return the public members that a class defines itself."""
+    return {member for member in [*vars(kind), *inspect.get_annotations(kind)] if is_public(member)}
+
+
+def read_attribute_types(kind: type) -> dict[str, Any]:
+    """Return the annotation of each public field and property, unless it names a class that only type checkers import."""
+    annotations = {name: field.annotation for name, field in getattr(kind, "model_fields", {}).items()}
+    for base in filter(is_ours, kind.__mro__):
+        with contextlib.suppress(NameError):
+            annotations = inspect.get_annotations(base, eval_str=True) | annotations
+        for name, member in vars(base).items():
+            if isinstance(member, property | functools.cached_property):
+                with contextlib.suppress(NameError):
+                    getter = member.fget if isinstance(member, property) else member.func
+                    annotations.setdefault(name, get_type_hints(getter).get("return"))
+    return {name: annotation for name, annotation in annotations.items() if is_public(name)}
+
+
+def find_own_classes(annotation: Any) -> list[type]:
+    """Return the project's classes in an annotation such as ``tuple[Cause, ...] | None``."""
+    if inspect.isclass(annotation) and is_ours(annotation):
+        return [annotation]
+    return [kind for argument in get_args(annotation) for kind in find_own_classes(argument)]
 
 
 def set_in_init(kind: type) -> set[str]:

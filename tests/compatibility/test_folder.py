@@ -191,7 +191,11 @@ def test_calibs_and_calibrated_images_have_their_pixels(folder, tmp_path):
         *(f"{commit}/{name}" for commit in COMMITS[6:] for name in ("calibs", "spectrum")),
         "1ca9a94a/late_master/waiting",
         "1ca9a94a/late_master/expired",
-        *(f"cb0f03b2/{name}" for name in ("unconfirmed_flat", "kept_results", "shadow_outputs", "job_queue")),
+        *(
+            f"{commit}/{name}"
+            for commit in COMMITS[8:]
+            for name in ("unconfirmed_flat", "kept_results", "shadow_outputs", "job_queue")
+        ),
     ],
 )
 def test_stored_verdicts_keep_their_grades_and_sentences(folder, tmp_path):

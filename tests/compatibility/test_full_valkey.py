@@ -112,26 +112,6 @@ def test_a_server_that_is_full_of_something_else_is_reported_and_keeps_it(server
     assert client.exists("somebody's")
 
 
-def test_an_old_gather_leaves_a_trimmed_batch_to_a_new_one(server):
-    url, client = server
-    process_visits(url)
-    with JobQueue(url, "LSSTCam") as job_queue:
-        job_queue.load_lua_functions()
-        corrected = BatchSpec(key=make_key(N_VISITS), camera="LSSTCam", image_type="science", expected=DETECTORS)
-        job_queue.post(corrected.model_copy(update={"renews_info": True}))
-        post(job_queue, N_VISITS + 1)
-        while job := job_queue.claim(WORKER):
-            job_queue.complete(job, {"n_stars": 7})
-
-        def claim_as_old_gather() -> list:
-            return client.fcall("rapid_v1_claim_gather", 1, job_queue.prefix, "old", 60_000)
-
-        assert claim_as_old_gather()[4][0].decode() == make_key(N_VISITS + 1).id
-        (wait_ms,) = claim_as_old_gather()
-        assert wait_ms > 1
-        assert job_queue.next_gather("new", timeout_s=0).batch == make_key(N_VISITS)
-
-
 @pytest.mark.slow("starts all roles")
 def test_the_roles_start_on_a_full_server_and_judge_the_next_exposure(server, tmp_path, monkeypatch):
     url, client = server

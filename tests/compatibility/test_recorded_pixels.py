@@ -59,7 +59,7 @@ def test_an_earlier_recording_gives_the_same_pixels(name, place, mean_adu, scatt
     assert (np.mean(pixels), np.std(pixels)) == pytest.approx((mean_adu, scatter_adu), abs=0.002)
 
 
-@pytest.mark.parametrize("commit", ["780951ec", "354c2a43", "1ca9a94a", "cb0f03b2"])
+@pytest.mark.parametrize("commit", ["780951ec", "354c2a43", "1ca9a94a", "cb0f03b2", "f5ea1961"])
 @pytest.mark.parametrize("camera", PLANS)
 def test_a_simulated_night_of_a_rubin_camera_gives_the_same_names_headers_and_pixels(camera, commit, request):
     if commit in {"780951ec", "354c2a43"}:

@@ -7,7 +7,7 @@ import json
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass, replace
 
-from rapid.base.runtime.progress import Stage, StageReport
+from rapid.base.runtime.progress import StageReport
 from rapid.job_queue.library import call_function
 from rapid.job_queue.models import JobQueueStatus
 from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs, to_json
@@ -44,7 +44,7 @@ def put_reports(
         yield Command(("HDEL", key, process))
         return
     now_s, _ = yield Command(("TIME",))
-    reasons = {report.source: report.error for report in reports if report.source}  # Version 0.7.0 reads these.
+    reasons = {report.source: report.error for report in reports if report.source}  # for readers of the documented key
     document = {"at_s": int(now_s), "ttl_s": ttl_s, "reasons": reasons, "stages": list(map(asdict, reports))}
     yield Command(("HSET", key, process, to_json(document)))
     # The key lives as long as its longest report. GT alone would not give a new key an expiry.
@@ -70,14 +70,8 @@ def read_reports(prefix: str) -> RedisOperation[list[StageReport]]:
         if abs(int(now_s) - document["at_s"]) > document.get("ttl_s", REPORT_TTL_S):
             continue
         stages = [StageReport(**fields) for fields in document.get("stages", ())]
-        stages = stages or [_convert_reason(name, reason) for name, reason in document["reasons"].items()]
         reports += [replace(report, process=process.decode()) for report in stages]
     return reports
-
-
-def _convert_reason(name: str, reason: str) -> StageReport:
-    """Return the report for an unavailable store of version 0.7.0, which does not say for how long."""
-    return StageReport(Stage.DELIVERY if name.startswith(RECEIVER_PREFIX) else Stage.JOBS, REPORT_TTL_S, name, reason)
 
 
 def read_work(prefix: str) -> RedisOperation[WorkState]:

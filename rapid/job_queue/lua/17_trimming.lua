@@ -91,11 +91,6 @@ local function trim_displaced_batch(c)
   end
 end
 
--- Whether the metrics of some finished detectors are only in the results store.
-local function lacks_metrics(c, batch)
-  return redis.call('HLEN', c.P .. 'metrics:' .. batch) < redis.call('SCARD', c.P .. 'finished:' .. batch)
-end
-
 -- trim: ARGV batch. For the batches that an earlier release has left untrimmed.
 register_freeing('rapid_v1_trim', function(keys, args)
   trim_batch(context(keys), args[1])

@@ -172,8 +172,7 @@ register_freeing('rapid_v1_tick', function(keys, args)
   return wait_ms and real_ms(c, wait_ms) or -1
 end)
 
--- claim_gather: ARGV gatherer, lease_ms, and 1 if it reads missing metrics from the results store. One of version 0.7.0
--- does not, and so leaves trimmed batches to others. Returns a gather, or the time until the next gather or timer is due
+-- claim_gather: ARGV gatherer, lease_ms. Returns a gather, or the time until the next gather or timer is due
 -- (-1: none known). A process that waits for gathers also runs the timers.
 register_freeing('rapid_v1_claim_gather', function(keys, args)
   local c = context(keys)
@@ -185,7 +184,7 @@ register_freeing('rapid_v1_claim_gather', function(keys, args)
     local order = tonumber(redis.call('HGET', P .. 'batch:' .. due[i], 'order') or '')
     if not order then
       redis.call('ZREM', P .. 'gathers', due[i])
-    elseif (not best or order > best_order) and (args[3] or not lacks_metrics(c, due[i])) then
+    elseif not best or order > best_order then
       best, best_order, best_due = due[i], order, tonumber(due[i + 1])
     end
   end
