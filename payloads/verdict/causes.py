@@ -477,5 +477,7 @@ class CauseKind(StrEnum):
     SITE_LIMIT = "site_limit", CauseSpec(
         "Limit of the site", "A metric misses a limit in the site's file of requirements, which has the title and the action.",
         is_actionable=True)
+    OTHER = "other", CauseSpec(
+        "Other cause", "A later version has found a cause that this one does not know. The verdict's text describes it.")
 
     # fmt: on

@@ -2,16 +2,18 @@
 
 from typing import Any
 
-from pydantic import Field
+from pydantic import Field, ValidationInfo, model_validator
 
 from payloads.verdict.actions import FOCUS_UNITS, Action, Advice
 from payloads.verdict.causes import CauseKind, Message, Role
 from payloads.verdict.grades import Judgement
+from rapid.base.text.stored_records import replace_unknown_value
 from rapid.documents import FrozenModel
 
 __all__ = ["Cause", "CauseKind", "Evidence"]
 
 _UNLISTED_MESSAGE = Message("")
+_KINDS = frozenset(CauseKind)
 
 
 class Evidence(FrozenModel):
@@ -56,6 +58,13 @@ class Cause(FrozenModel):
         default=None,
         description="The best grade that an exposure with this cause can get; None if the requirements decide.",
     )
+
+    @model_validator(mode="before")
+    @classmethod
+    def _read_unknown_kind(cls, document: Any, info: ValidationInfo) -> Any:
+        if isinstance(document, dict) and isinstance(kind := document.get("kind"), str) and kind not in _KINDS:
+            return replace_unknown_value(document, "kind", CauseKind.OTHER, info)
+        return document
 
     def to_stored(self) -> dict[str, Any]:
         """Return the cause as JSON for stores and messages."""

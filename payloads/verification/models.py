@@ -9,6 +9,7 @@ from enum import StrEnum
 
 from pydantic import Field, model_validator
 
+from rapid.base.text.stored_records import read_record
 from rapid.documents import FrozenModel
 
 
@@ -263,7 +264,7 @@ class Verification(FrozenModel):
     @classmethod
     def from_stored(cls, document: object) -> "Verification":
         """Return the verification of a stored document."""
-        return cls.model_validate(document)
+        return read_record(cls, document)
 
 
 class DetectorOutcome(FrozenModel):

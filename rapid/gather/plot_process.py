@@ -7,6 +7,7 @@ contains the error and the process continues. It exits when its input is closed.
 from payloads.close_ups.cutouts import Cutout
 from payloads.close_ups.plot import plot_brightest_star
 from rapid.base.runtime.process_start import begin_startup
+from rapid.base.text.stored_records import read_record
 from rapid.definitions.exposure.names import short_name_exposure
 
 if __name__ == "__main__":
@@ -147,13 +148,13 @@ class PlotMaker:
                 label = f"{metric.title} [{metric.unit}]" if metric.unit else metric.title
                 yield metric.map, "png", plot_map(camera, values, title=title, label=label)
         if SWEEP_POINTS_PRODUCT in summary.products:
-            points = SweepPoints.model_validate_json(self._products.get(summary.products[SWEEP_POINTS_PRODUCT]))
+            points = read_record(SweepPoints, self._products.get(summary.products[SWEEP_POINTS_PRODUCT]))
             heading = f"Focus sweep, {summary.day_obs} up to {summary.seq_num}"
             yield "focus_sweep", "png", plot_focus_sweep(points.z_mm, points.fwhm_arcsec, points.fit(), title=heading)
         if DONUTS_PRODUCT in summary.products:
             from payloads.focus.wavefront_plot import plot_donuts, plot_wavefront
 
-            report = JointReport.model_validate_json(self._products.get(summary.products[REPORT_PRODUCT]))
+            report = read_record(JointReport, self._products.get(summary.products[REPORT_PRODUCT]))
             donuts, heading = self._products.get(summary.products[DONUTS_PRODUCT]), f"Wavefront, {exposure_name}"
             yield "wavefront_plot", "png", plot_wavefront(report, title=heading)
             yield "wavefront_donuts_plot", "png", plot_donuts(donuts, title=heading)
@@ -181,7 +182,7 @@ class PlotMaker:
     def _read_aberration_fwhms(self, camera: Camera, summary: ExposureSummary) -> dict[int, float]:
         """Return the FWHM that the wavefront predicts at each detector [arcsec], from our fit or from ``ts_wep``."""
         if REPORT_PRODUCT in summary.products:
-            report = JointReport.model_validate_json(self._products.get(summary.products[REPORT_PRODUCT]))
+            report = read_record(JointReport, self._products.get(summary.products[REPORT_PRODUCT]))
             return {find_site_detector(camera, site).id: site.aberration_fwhm_arcsec for site in report.sites}
         if DETECTORS_PRODUCT in summary.products:
             table = json.loads(self._products.get(summary.products[DETECTORS_PRODUCT]))

@@ -5,6 +5,7 @@ from datetime import datetime
 
 from pydantic import Field, ValidationError
 
+from rapid.base.text.stored_records import read_record
 from rapid.documents import FrozenModel
 from rapid.job_queue.redis_operation import RedisOperation, follow_stream, read_newest_id
 from rapid.job_queue.replies import decode_events
@@ -43,7 +44,7 @@ def wait_for_position(
         for event in (event for entry in entries for event in decode_events(*entry)):
             last_event_id = event.event_id
             try:
-                position = MarkedPosition.model_validate(event.data[POSITION_KEY])
+                position = read_record(MarkedPosition, event.data[POSITION_KEY])
             except (KeyError, ValidationError):
                 continue
             if exposure_id in {None, position.exposure_id}:

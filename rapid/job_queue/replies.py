@@ -5,6 +5,7 @@ from collections.abc import Iterable
 from functools import lru_cache
 from typing import Any
 
+from rapid.base.text.stored_records import read_record
 from rapid.errors import LeaseLostError
 from rapid.job_queue.models import (
     BatchKey,
@@ -176,17 +177,16 @@ def decode_status(reply: bytes) -> JobQueueStatus:
     """Read the reply of the Lua function ``status``."""
     status = json.loads(reply)
     # Lua cannot distinguish an empty list from an empty mapping, so an empty list arrives as a JSON object.
-    workers = tuple(WorkerState(**worker) for worker in status.pop("workers") or [])
+    workers = tuple(read_record(WorkerState, worker) for worker in status.pop("workers") or [])
     queues = tuple(
-        QueueDepth(
-            parked=sum(
-                1 for worker in workers if worker.state == "parked" and queue["pool"] in worker.pools.split(",")
-            ),
-            **queue,
-        )
+        read_record(QueueDepth, queue | {"parked": _count_parked(workers, queue["pool"])})
         for queue in sorted(status.pop("queues") or [], key=lambda queue: str(queue["pool"]))
     )
-    return JobQueueStatus(queues=queues, workers=workers, **status)
+    return read_record(JobQueueStatus, status | {"queues": queues, "workers": workers})
+
+
+def _count_parked(workers: Iterable[WorkerState], pool: str) -> int:
+    return sum(worker.state == "parked" and pool in worker.pools.split(",") for worker in workers)
 
 
 def decode_dead_letter(fields: list[bytes]) -> DeadLetter:

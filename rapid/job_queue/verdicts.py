@@ -5,6 +5,7 @@ import time
 from pydantic import ValidationError
 
 from payloads.verdict.verdict import ExposureVerdict
+from rapid.base.text.stored_records import read_record
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.job_queue.models import BatchKey, Event, EventKind
 from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs, follow_stream, read_newest_id
@@ -37,7 +38,7 @@ def _get_new_or_revised_verdict(event: Event) -> ExposureVerdict | None:
         return None
     identity = {name: event.data[name] for name in event.data.keys() & {"image_type", "version", "kept_note"}}
     try:
-        return ExposureVerdict.model_validate(verdict_fields | identity | {"exposure_id": event.exposure_id})
+        return read_record(ExposureVerdict, verdict_fields | identity | {"exposure_id": event.exposure_id})
     except ValidationError:
         return None
 

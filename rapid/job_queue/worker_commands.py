@@ -4,6 +4,7 @@ import time
 from collections.abc import Iterable, Mapping
 from typing import Any
 
+from rapid.base.text.stored_records import read_record
 from rapid.errors import Retry
 from rapid.job_queue.models import Completion, Heartbeat, Job, Order, WorkerMode, WorkerOrder, WorkerSpec
 from rapid.job_queue.operation import operation
@@ -73,7 +74,7 @@ class WorkerCommands(JobQueueSettings):
             return None
         if pushed[0] == restart_list:
             return WorkerOrder(order=Order.RESTART)
-        return WorkerOrder.model_validate_json(pushed[1])
+        return read_record(WorkerOrder, pushed[1])
 
     @operation
     def heartbeat(self, worker_id: str, *jobs: Job) -> RedisOperation[Heartbeat]:

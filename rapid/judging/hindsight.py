@@ -11,6 +11,7 @@ from pathlib import Path
 from pydantic import TypeAdapter, ValidationError
 
 from payloads.verdict.verdict import Verdict
+from rapid.base.text.stored_records import read_record
 from rapid.definitions.camera.models import Camera
 from rapid.judging.metrics import convert_units, find_unit_factors
 from rapid.judging.sweeps import fit_unfinished_sweeps
@@ -106,7 +107,7 @@ def read_stored_hindsight(results: ResultsStore, night: NightKey) -> Hindsight |
     """Return the hindsight with which a night was last settled; None if there is none that this version can read."""
     document = DueStore(results.engine).read_document(night, "verdicts")
     try:
-        return _make_adapter().validate_json(document) if document else None
+        return read_record(_make_adapter(), document) if document else None
     except ValidationError:
         return None
 

@@ -22,6 +22,7 @@ from payloads.focus.optics import z4_um_per_mm
 from payloads.focus.pairs import FocusSide
 from payloads.lsst_pipeline.output_run import SET_POINT_DATASET_TYPE
 from rapid.base.runtime.threads import SerialThread
+from rapid.base.text.stored_records import read_record
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.camera.store import load_camera
@@ -156,7 +157,7 @@ class ActiveOptics(ResultsDestination):
         finished = {int(half) for half, state in document.get("states", {}).items() if state == DetectorState.FINISHED}
         fitted: set[int] = set()
         if document["report"]:
-            report = JointReport.model_validate(document["report"]).select_terms(CONTROLLED_NOLL_INDICES)
+            report = read_record(JointReport, document["report"]).select_terms(CONTROLLED_NOLL_INDICES)
             fitted = {find_site_detector(camera, site).id for site in report.sites} & corners.keys()
             with convert_transient_errors():
                 store = self._open_with_visit(camera.name, visit)

@@ -12,6 +12,7 @@ from typing import Any
 import structlog
 
 from rapid.base.runtime.threads import SerialThread
+from rapid.base.text.stored_records import read_record
 from rapid.errors import NotFoundError
 from rapid.outside.butler.calibs import CalibDatasets
 from rapid.outside.butler.output import ResultDatasets, list_output_datasets
@@ -133,9 +134,9 @@ class ButlerDestination(ResultsDestination):
         if "line" in document:
             self._certify_calibs(document)
             return
-        summary = ExposureSummary.model_validate(document["summary"])
+        summary = read_record(ExposureSummary, document["summary"])
         result_datasets, calibs = self._open(summary.camera)
-        results = [DetectorResult.model_validate(fields) for fields in document["results"]]
+        results = [read_record(DetectorResult, fields) for fields in document["results"]]
         result_datasets.register(summary, [result.provenance.raw for result in results])
         n_new = result_datasets.put_exposure(summary, list_output_datasets(summary, results, self._products.get))
         for result in results:
@@ -161,9 +162,9 @@ class ButlerDestination(ResultsDestination):
         self._published_calibs.add(calib_id)
 
     def _certify_calibs(self, document: dict[str, Any]) -> None:
-        identifying_record = CalibRecord.model_validate(document["line"])
+        identifying_record = read_record(CalibRecord, document["line"])
         _, calibs = self._open(identifying_record.camera)
-        records = [CalibRecord.model_validate(record) for record in document["records"]]
+        records = [read_record(CalibRecord, record) for record in document["records"]]
         if calibs.certify(records, identifying_record):
             log.info(
                 "calibs certified in the Butler",

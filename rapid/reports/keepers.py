@@ -11,6 +11,7 @@ from pydantic import TypeAdapter
 from payloads.night.season import GradedExposure, grade_exposures
 from payloads.night.targets import CountedExposure
 from payloads.verdict.limits import CHECK_DECIMALS
+from rapid.base.text.stored_records import read_record
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError
@@ -40,12 +41,12 @@ class GradedNight:
     @cached_property
     def counted(self) -> list[CountedExposure]:
         """The exposures, with only the fields from which the totals follow."""
-        return _COUNTED.validate_json(self.document.partition(b"\n")[0])
+        return read_record(_COUNTED, self.document.partition(b"\n")[0])
 
     @cached_property
     def exposures(self) -> list[GradedExposure]:
         """The exposures, in the order in which they were taken."""
-        return _EXPOSURES.validate_json(self.document.partition(b"\n")[2])
+        return read_record(_EXPOSURES, self.document.partition(b"\n")[2])
 
 
 def graded_exposures(

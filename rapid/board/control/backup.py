@@ -10,6 +10,7 @@ import contextlib
 import structlog
 
 from rapid.base.runtime.outage import Outage
+from rapid.base.text.stored_records import dump_record, read_record
 from rapid.board.control.decide import decide_restoration, make_repair_patch, reconstruct_states
 from rapid.board.control.models import ControlChange, ControlDocument, ControlState
 from rapid.board.control.store import MAX_LOG_ENTRIES, AsyncControlStore
@@ -122,7 +123,7 @@ class ControlBackup:
 def _to_record(camera: str, change: ControlChange, state: ControlState) -> ControlChangeRecord:
     fields = change.model_dump(exclude={"before", "after"})
     changed = {"before": change.before, "after": change.after}
-    return ControlChangeRecord(camera=camera, change=changed, state=state.model_dump(mode="json"), **fields)
+    return ControlChangeRecord(camera=camera, change=changed, state=dump_record(state), **fields)
 
 
 def _read_changes(records: list[ControlChangeRecord]) -> list[ControlChange]:
@@ -131,7 +132,7 @@ def _read_changes(records: list[ControlChangeRecord]) -> list[ControlChange]:
     for record in reversed(records):
         fields = record.model_dump(exclude={"camera", "change", "state"})
         with contextlib.suppress(ValueError):
-            changes.append(ControlChange.model_validate({"before": {}, "after": {}, **fields, **record.change}))
+            changes.append(read_record(ControlChange, {"before": {}, "after": {}, **fields, **record.change}))
     return changes
 
 
@@ -140,5 +141,5 @@ def _read_newest_document(records: list[ControlChangeRecord]) -> ControlDocument
     for record in records:
         with contextlib.suppress(ValueError):
             fields = record.model_dump(exclude={"camera", "door", "change", "state"})
-            return ControlDocument(state=ControlState.model_validate(record.state), **fields)
+            return ControlDocument(state=read_record(ControlState, record.state), **fields)
     return ControlDocument()

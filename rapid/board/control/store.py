@@ -12,6 +12,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from rapid.base.text.stored_records import dump_record, read_record, restore_unknown_fields
 from rapid.board.control.models import ControlChange, ControlDocument, ControlState
 from rapid.board.control.rules import (
     CWFS_PIPELINES_FIELD,
@@ -144,10 +145,12 @@ class ControlCommands:
                 "before": {path: old for path, (old, _) in changes.items()},
                 "after": {path: new for path, (_, new) in changes.items()},
             }
+            stored_state = state.model_dump(mode="json")
+            restore_unknown_fields(document.state, stored_state)
             outcome, version, now_ms = yield self._fcall(
                 "control_change",
                 document.version,
-                state.model_dump_json(),
+                to_json(stored_state),
                 by,
                 reason,
                 state.worker_mode.value,
@@ -182,7 +185,7 @@ class ControlCommands:
             "control_restore",
             expected_version,
             document.version,
-            document.state.model_dump_json(),
+            to_json(dump_record(document.state)),
             document.changed_by,
             document.reason,
             document.state.worker_mode.value,
@@ -225,7 +228,7 @@ def _decode_document(keys_and_values: list[bytes]) -> ControlDocument:
     try:
         return ControlDocument(
             version=int(fields["version"]),
-            state=ControlState.model_validate_json(fields["state"]),
+            state=read_record(ControlState, fields["state"]),
             changed_by=fields["changed_by"].decode(errors="replace"),
             changed_ms=int(fields["changed_ms"]),
             reason=fields["reason"].decode(errors="replace"),
@@ -238,7 +241,7 @@ def _decode_document(keys_and_values: list[bytes]) -> ControlDocument:
 def _decode_change(entry: bytes) -> ControlChange | None:
     """Return a log entry; None if it is not valid."""
     try:
-        return ControlChange.model_validate(json.loads(entry))
+        return read_record(ControlChange, json.loads(entry))
     except (ValueError, ValidationError):
         return None
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 
 from pydantic import ValidationError
 
+from rapid.base.text.stored_records import read_record
 from rapid.board.next_visit.models import NextVisit
 from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs, follow_stream, read_newest_id
 
@@ -85,7 +86,7 @@ def _decode_announcement(text: bytes | None) -> tuple[NextVisit, int] | None:
         return None
     try:
         document = json.loads(text)
-        return NextVisit.model_validate(document["visit"]), int(document["announced_at_ms"])
+        return read_record(NextVisit, document["visit"]), int(document["announced_at_ms"])
     except (ValidationError, ValueError, KeyError, TypeError):
         return None
 
@@ -150,5 +151,5 @@ def _decode_update(entry_id: str, keys_and_values: Sequence[bytes]) -> VisitUpda
     visit = None
     if b"visit" in fields:
         with contextlib.suppress(ValidationError):  # written by another version: treated as canceled
-            visit = NextVisit.model_validate_json(fields[b"visit"])
+            visit = read_record(NextVisit, fields[b"visit"])
     return VisitUpdate(entry_id, fields.get(b"group", b"").decode(errors="replace"), visit)

@@ -5,6 +5,7 @@ from datetime import datetime
 
 from pydantic import ValidationError
 
+from rapid.base.text.stored_records import read_record
 from rapid.board.publishing.status import PublishStatus, SentRow
 from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs
 
@@ -31,7 +32,7 @@ def get_status(prefix: str) -> RedisOperation[PublishStatus | None]:
     if document is None:
         return None
     try:
-        return PublishStatus.model_validate(json.loads(document))
+        return read_record(PublishStatus, json.loads(document))
     except (ValidationError, ValueError):
         return None
 

@@ -5,6 +5,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from rapid.base.text.json_text import replace_non_finite
+from rapid.base.text.stored_records import read_record
 from rapid.board.requests.models import PACKED_JSON_KEY, RequestRecord
 from rapid.stores.results import schema
 from rapid.stores.results.sql import SqlStore, cast_to_text, record_to_row
@@ -88,7 +89,7 @@ class RequestArchive(SqlStore):
             .order_by(columns.created_ms.desc(), columns.id.desc())
             .limit(limit)
         )
-        return [RequestRecord.model_validate_json(row.document) for row in self._fetch(statement)]
+        return [read_record(RequestRecord, row.document) for row in self._fetch(statement)]
 
     def _select_newest(self, camera: str, *conditions: Any) -> RequestRecord | None:
         return next(iter(self._select(camera, *conditions, limit=1)), None)

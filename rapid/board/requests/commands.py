@@ -18,6 +18,7 @@ from typing import Any
 import pydantic_core
 from pydantic import ValidationError
 
+from rapid.base.text.stored_records import read_record
 from rapid.board.requests.errors import QueueFullError
 from rapid.board.requests.models import (
     PACKED_JSON_KEY,
@@ -77,7 +78,7 @@ class InboxEntry:
     def fault(self) -> RequestFault | None:
         """The reason if the request was refused before it reached the head; None if the head decides."""
         try:
-            return RequestFault.model_validate_json(self.fields["fault"]) if "fault" in self.fields else None
+            return read_record(RequestFault, self.fields["fault"]) if "fault" in self.fields else None
         except ValidationError:
             return RequestFault(code="bad_request", message="refused; the stored reason cannot be read")
 
@@ -244,8 +245,7 @@ class RequestCommands:
         log = f"{self.prefix}request_log:{request_id}"
         entries = yield from follow_stream(log, after, timeout_s=timeout_s, limit=500)
         return [
-            (entry_id.decode(), RequestChange.model_validate_json(keys_and_values[1]))
-            for entry_id, keys_and_values in entries
+            (entry_id.decode(), read_record(RequestChange, keys_and_values[1])) for entry_id, keys_and_values in entries
         ]
 
     @operation
@@ -414,7 +414,7 @@ def _encode_answer(record: RequestRecord) -> str:
 
 def _decode_record(text: bytes) -> RequestRecord:
     try:
-        return RequestRecord.model_validate_json(text)
+        return read_record(RequestRecord, text)
     except ValidationError as error:
         location = error.errors(include_input=False)[0]["loc"]
         raise StoreError(f"a request in Redis cannot be read: {location}", error="unreadable") from error

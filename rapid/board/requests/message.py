@@ -23,7 +23,7 @@ class RequestModel(FrozenModel):
         fields = type(self).model_fields
         return any(
             fields[name].exclude_if is not None or (isinstance(value, RequestModel) and value.has_added_fields)
-            for name, value in self
+            for name, value in vars(self).items()
             if value is not None
         )
 

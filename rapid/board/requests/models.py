@@ -14,6 +14,7 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, model_validator
 
 from payloads.verdict.verdict import LimitedQuantity
+from rapid.base.text.stored_records import dump_record
 from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.completion import OnMissing
 from rapid.board.requests.message import RequestModel, added_field
@@ -260,7 +261,7 @@ class RequestRecord(RequestModel):
         If it has fields that they lack, the request and its answer are packed into ``outside``, so that they show the
         record without those details.
         """
-        document = self.model_dump(mode="json")
+        document = dump_record(self)
         if self.has_added_fields:
             document["outside"][PACKED_JSON_KEY] = json.dumps({name: document.pop(name) for name in ("spec", "answer")})
         return document

@@ -9,6 +9,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
+from rapid.base.text.stored_records import read_record
 from rapid.definitions.camera.readout import Optics
 from rapid.definitions.exposure.times import as_datetime
 
@@ -33,7 +34,7 @@ def _as_float(value: object) -> float | None:
 
 def _as_optics(value: object) -> Optics | None:
     try:
-        return Optics.model_validate(value) if value else None
+        return read_record(Optics, value) if value else None
     except ValueError:
         return None
 

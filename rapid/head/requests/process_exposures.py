@@ -6,6 +6,7 @@ from typing import Any
 import structlog
 from pydantic import ValidationError
 
+from rapid.base.text.stored_records import read_record
 from rapid.board.requests.models import PROMPT, Combine, RequestPriority, RequestRecord
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs, exposure_id_to_seq_num
@@ -108,7 +109,7 @@ class ExposureProcessor:
         detector_fields = {"detector": detector, "detector_name": camera.by_id[detector].name}
         detector_fields["is_guider"] = detector in exposure.guiders and detector not in exposure.raws
         try:
-            return ExposureInfo.model_validate({**exposure.info, **detector_fields})
+            return read_record(ExposureInfo, {**exposure.info, **detector_fields})
         except ValidationError:
             return ExposureInfo(
                 camera=camera.name,

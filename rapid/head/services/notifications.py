@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from pydantic import TypeAdapter, ValidationError
 
+from rapid.base.text.stored_records import read_record
 from rapid.errors import StoreError
 from rapid.head.services.protocol import LeaderService, ServiceSettings
 from rapid.job_queue.client import AsyncJobQueue
@@ -66,7 +67,7 @@ class ForwardedNotifications(LeaderService):
             events = []
             for document in await self._job_queue.execute(_pop):
                 with contextlib.suppress(ValidationError):  # The next listing finds it.
-                    events.append(_EVENT.validate_json(document))
+                    events.append(read_record(_EVENT, document))
 
             for bucket in self._context.settings.buckets:
                 bucket.add_created([event for event in events if bucket.watches(event)])

@@ -12,6 +12,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from rapid.base.text.json_text import replace_non_finite
+from rapid.base.text.stored_records import dump_record, read_record
 from rapid.definitions.camera.models import Camera
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.alerts.models import Alert, AlertCondition, Resolution, Severity
@@ -256,7 +257,7 @@ def _replace(connection: sa.Connection, alert: Alert) -> Alert:
 
 
 def _alert_to_row(alert: Alert) -> dict[str, Any]:
-    document = replace_non_finite(alert.model_dump(mode="json", exclude={"id", "silence"}))
+    document = replace_non_finite(dump_record(alert, exclude={"id", "silence"}))
     return {
         "camera": alert.camera,
         "trouble": alert.problem.key,
@@ -276,5 +277,5 @@ def _row_to_alert(row: sa.Row[Any]) -> Alert:
     document |= {name: details[name] for name in ALERT_DETAIL_FIELDS if name in details}
     document["trouble"] |= {name: details[name] for name in PROBLEM_DETAIL_FIELDS if name in details}
     document["trouble"]["readings"] = row.readings or ()
-    alert = Alert.model_validate({**document, "id": row.id})
+    alert = read_record(Alert, {**document, "id": row.id})
     return alert if alert.is_open else alert.as_history()  # Earlier releases left the action in a resolved alert.

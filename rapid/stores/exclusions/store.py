@@ -10,6 +10,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from rapid.base.text.stored_records import read_record
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError
 from rapid.stores.exclusions.decide import ExcludedComponents, begin_utc, check_reason, choose_excluded
@@ -212,4 +213,4 @@ def _check_not_ended(exclusion: Exclusion, at: datetime, *, undo: bool) -> None:
 
 def _row_to_exclusion(row: sa.Row[Any]) -> Exclusion:
     values = row_to_fields(row)
-    return Exclusion.model_validate({**values, "amp": values["amp"] or None})
+    return read_record(Exclusion, {**values, "amp": values["amp"] or None})

@@ -5,8 +5,11 @@ Several processes add to a published summary (plots, an afterburner's metrics, t
 """
 
 from collections.abc import Callable
-from typing import Protocol, TypeVar
+from typing import Any, TypeVar
 
+from pydantic_core import to_json
+
+from rapid.base.text.stored_records import dump_record
 from rapid.stores.products.naming import SummaryKeyFields, summary_key
 from rapid.stores.products.store import ProductsStore
 
@@ -14,11 +17,7 @@ MAX_WRITES = 5
 """Maximum number of writes. Fewer processes than this add to a summary, so it changes fewer times than this."""
 
 
-class _SerialisableSummary(SummaryKeyFields, Protocol):
-    def model_dump_json(self) -> str: ...
-
-
-Summary = TypeVar("Summary", bound=_SerialisableSummary)
+Summary = TypeVar("Summary", bound=SummaryKeyFields)
 
 
 def put_summary(summary: Summary, products: ProductsStore, *, read_stored: Callable[[Summary], Summary | None]) -> None:
@@ -35,11 +34,15 @@ def put_summary(summary: Summary, products: ProductsStore, *, read_stored: Calla
     the final document equals the stored summary.
     """
     key = summary_key(summary, kind="summary", extension="json")
-    document = (read_stored(summary) or summary).model_dump_json()
+    document = _serialise(read_stored(summary) or summary)
     for _ in range(MAX_WRITES):
-        products.put(key, document.encode(), content_type="application/json")
+        products.put(key, document, content_type="application/json")
         stored = read_stored(summary)
-        newest = document if stored is None else stored.model_dump_json()
+        newest = document if stored is None else _serialise(stored)
         if newest == document:
             return
         document = newest
+
+
+def _serialise(summary: Any) -> bytes:
+    return to_json(dump_record(summary), inf_nan_mode="null")

@@ -12,6 +12,7 @@ from pydantic import ValidationError
 from pydantic_core import from_json
 
 from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.text.stored_records import read_record
 from rapid.base.text.validation_errors import format_first_error
 from rapid.definitions.exposure.calib_trials import CalibTrials
 from rapid.stores.results.models import DetectorResult, ExposureSummary, GatherReason
@@ -33,7 +34,7 @@ _damaged_rows = Progress(Stage.RECORDS, silence_s=ALERT_DURATION_S)
 def read_summary(row: Any) -> ExposureSummary:
     """Return the summary of a row with the columns of ``exposure_summary``; a substitute if its document is damaged."""
     try:
-        return ExposureSummary.model_validate_json(row.document)
+        return read_record(ExposureSummary, row.document)
     except (ValidationError, TypeError) as error:
         reason = f"stored summary cannot be read: {_describe_briefly(error)}"
         log.error("summary cannot be read", exposure_id=row.exposure, pipeline=row.pipeline, error=reason)
@@ -55,7 +56,7 @@ def read_results(rows: Iterable[Any]) -> list[DetectorResult]:
     results = []
     for row in rows:
         try:
-            result = DetectorResult.model_validate_json(row.document)
+            result = read_record(DetectorResult, row.document)
             result.areas = from_json(getattr(row, "areas", None) or "{}") or {}
             result.calib_trials = _read_calib_trials(row, result)
             result.has_expired_details = bool(getattr(row, "has_expired_details", None))
@@ -75,7 +76,7 @@ def _report(what: str) -> None:
 
 def _read_calib_trials(row: Any, result: DetectorResult) -> CalibTrials:
     if stored := from_json(getattr(row, "calib_trials", None) or "null"):
-        return CalibTrials.model_validate(stored)
+        return read_record(CalibTrials, stored)
     return CalibTrials.from_earlier_result(result.metrics)
 
 

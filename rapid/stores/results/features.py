@@ -24,6 +24,7 @@ from payloads.verdict.estimators import N_LASTING_EXPOSURES
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, IDS_PER_EPOCH, ExposureSetup, Features, Units
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.star_shapes import is_out_of_focus
+from rapid.base.text.stored_records import read_record
 from rapid.definitions.exposure.arrival_stamp import get_clock_epoch
 from rapid.stores.results.deepest_exposures import DeepestExposures
 from rapid.stores.results.feature_listing import FeatureListing, NightListing
@@ -118,12 +119,12 @@ def sample_night(n_others: int, n_earlier: int) -> list[int]:
 # The key is the stored text, so a change by any process is noticed.
 @lru_cache(maxsize=MAX_PARSED_DOCUMENTS)
 def _parse_features(document: str, dark_skies: DarkSkies) -> Features:
-    return with_dark_sky(Features.model_validate_json(document), dict(dark_skies))
+    return with_dark_sky(read_record(Features, document), dict(dark_skies))
 
 
 @lru_cache(maxsize=MAX_PARSED_DOCUMENTS)
 def _parse_baselines(document: str, dark_skies: DarkSkies) -> NightBaselines:
-    return baselines_with_dark_sky(NightBaselines.model_validate_json(document), dict(dark_skies))
+    return baselines_with_dark_sky(read_record(NightBaselines, document), dict(dark_skies))
 
 
 def make_selector(series: SeriesKey, day_obs: int, exposure: int = 0) -> ExposureSummary:

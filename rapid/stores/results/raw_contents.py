@@ -7,6 +7,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from rapid.base.text.stored_records import read_record
 from rapid.stores.results.raw_changes import REVISION_KEY, RawChanges
 from rapid.stores.results.schema import exposure_summary, raw_contents
 from rapid.stores.results.sql import SqlStore, match_night, upsert
@@ -69,7 +70,7 @@ def _row_to_raws(row: Any) -> EnqueuedRaws:
         # Earlier releases have the start only as the third part of a fingerprint.
         start = starts.get(key) or "".join(version.fingerprint.split("|")[2:3])
         contents[key] = replace(version, start=datetime.fromisoformat(start) if start else None)
-    return EnqueuedRaws(frozenset(row.document["pipelines"]), contents, RawChanges.model_validate(row.changes or {}))
+    return EnqueuedRaws(frozenset(row.document["pipelines"]), contents, read_record(RawChanges, row.changes or {}))
 
 
 def _make_document(raws: EnqueuedRaws) -> dict[str, Any]:

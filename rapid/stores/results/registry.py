@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 import sqlalchemy as sa
 
+from rapid.base.text.stored_records import read_record
 from rapid.definitions.calib_admission import COMPARED_KINDS, Standing
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
@@ -157,7 +158,7 @@ class CalibRegistry(SqlStore):
                 sa.select(table.c.version, cast_to_text(table.c.document)).where(is_same_validity)
             ).fetchall()
             for row in rows:
-                existing = CalibRecord.model_validate_json(row.document)
+                existing = read_record(CalibRecord, row.document)
                 if existing.sha256 == draft.sha256 and existing.retired_at is None:
                     return existing
             record = make(max((row.version for row in rows), default=0) + 1)
@@ -355,7 +356,7 @@ class CalibRegistry(SqlStore):
             .where(*conditions)
             .order_by(*_order_by_preference(sa.literal(is_choice and _prefers_imported(camera))))
         )
-        return [CalibRecord.model_validate_json(row.document) for row in self._fetch(statement.limit(limit))]
+        return [read_record(CalibRecord, row.document) for row in self._fetch(statement.limit(limit))]
 
     def calibs_in_force(
         self, camera: str, detector: int, at: datetime
@@ -389,7 +390,7 @@ class CalibRegistry(SqlStore):
         )
         (boundaries,) = self._fetch(_BOUNDARIES_QUERY, parameters)
         return CalibCandidates(
-            records=[CalibRecord.model_validate_json(row.document) for row in rows],
+            records=[read_record(CalibRecord, row.document) for row in rows],
             since=max(filter(None, boundaries[0::2]), default=None),
             until=min(filter(None, boundaries[1::2]), default=None),
         )
@@ -428,7 +429,7 @@ def _select_calib(camera: str, calib_id: str) -> sa.Select[Any]:
 def _read_record(rows: Sequence[Any], camera: str, calib_id: str) -> CalibRecord:
     if not rows:
         raise NotFoundError("calib", calib_id, owner=camera)
-    return CalibRecord.model_validate_json(rows[0].document)
+    return read_record(CalibRecord, rows[0].document)
 
 
 def _replace_record(connection: sa.Connection, record: CalibRecord) -> None:

@@ -15,6 +15,7 @@ from pydantic import BaseModel
 from sqlalchemy.exc import DataError, DBAPIError, IntegrityError, SQLAlchemyError, StatementError
 
 from rapid.base.text.json_text import replace_non_finite
+from rapid.base.text.stored_records import dump_record, has_unknown_fields
 from rapid.definitions.exposure.ids import list_id_ranges
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import BadRecordError, NotFoundError, Store, StoreError
@@ -74,6 +75,8 @@ class JsonText(str):
     @classmethod
     def of(cls, value: Any, *, without: set[str] | None = None) -> "JsonText":
         """Serialise a model or plain values, except for the fields in ``without``. NaN and infinities become null."""
+        if has_unknown_fields(value):
+            value = dump_record(value)
         return cls(pydantic_core.to_json(value, exclude=without, inf_nan_mode="null", ensure_ascii=True).decode())
 
 
@@ -84,7 +87,7 @@ def serialise_json(value: Any) -> str:
 
 def record_to_document(record: BaseModel) -> Any:
     """Return a record as the JSON document that is stored."""
-    return replace_non_finite(record.model_dump(mode="json"))
+    return replace_non_finite(dump_record(record))
 
 
 def match_record(table: sa.Table, record: object, names: Iterable[str]) -> sa.ColumnElement[bool]:

@@ -13,6 +13,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from rapid.base.text.stored_records import read_record
 from rapid.base.text.validation_errors import format_first_error
 from rapid.definitions.exposure.fits_header import scan
 from rapid.definitions.metrics import metric_catalogue
@@ -80,7 +81,7 @@ class Recovery:
         for folder in night.list_folders():
             for file in folder.unknown_summaries:
                 with self._failing_alone(file.key):
-                    summary = ExposureSummary.model_validate_json(night.products.get(file.key))
+                    summary = read_record(ExposureSummary, night.products.get(file.key))
                     if summary_key(summary) != file.key:
                         raise ValueError(f"it contains {summary_key(summary)}")
                     # The summary comes last, so that the next recovery continues one that was killed.
@@ -117,7 +118,7 @@ class Recovery:
         if key := keys.get("provenance.json"):
             document = parse_document(night.products.get(key))
             products = document.pop("products", {}) | {"provenance": key}
-            provenance = Provenance.model_validate(document)
+            provenance = read_record(Provenance, document)
         elif key := keys.get("binned.fits"):
             products, provenance = {"binned": key}, _read_provenance(scan(night.products.get(key)).primary)
         else:

@@ -13,6 +13,7 @@ import sqlalchemy as sa
 from payloads.trend.alarms import compare_alarms
 from payloads.trend.models import Alarm, AlarmState
 from rapid.base.text.json_text import replace_non_finite
+from rapid.base.text.stored_records import dump_record, read_record
 from rapid.errors import FieldError, NotFoundError, RefusedError
 from rapid.stores.results.sql import SqlStore, add_row, cast_to_text, match_values, to_naive_utc
 from rapid.stores.results.trend_schema import trend_alarm, trend_series
@@ -205,9 +206,9 @@ def _alarm_to_row(alarm: Alarm) -> dict[str, Any]:
         "state": alarm.state.value,
         "onset_day": alarm.onset_day,
         "raised_at": to_naive_utc(alarm.raised_at),
-        "document": replace_non_finite(alarm.model_dump(mode="json", exclude={"id"})),
+        "document": replace_non_finite(dump_record(alarm, exclude={"id"})),
     }
 
 
 def _row_to_alarm(row: sa.Row[Any]) -> Alarm:
-    return Alarm.model_validate({**json.loads(row.document), "id": row.id})
+    return read_record(Alarm, {**json.loads(row.document), "id": row.id})

@@ -14,6 +14,7 @@ from payloads.trend.models import (
     TrendEvents,
     day_obs_to_date,
 )
+from rapid.base.text.stored_records import read_record
 from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
 from rapid.definitions.exposure.times import day_obs_at
 from rapid.stores.results.models import CalibRecord
@@ -81,7 +82,7 @@ class EventStore(SqlStore):
         )
         events = []
         for row in rows:
-            record = CalibRecord.model_validate_json(row.document)
+            record = read_record(CalibRecord, row.document)
             if (
                 calib_kind(record.kind).is_per_filter
                 and record.physical_filter

@@ -10,6 +10,7 @@ from numpy.typing import NDArray
 
 from payloads.trend.channels import Channels
 from payloads.trend.comparable import SeriesIdentity, TrendedValues, by_series, extract_trended_values
+from rapid.base.text.stored_records import read_record
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.schema import detector_result, exposure_summary
@@ -116,7 +117,7 @@ class TrendWriter:
         columns = detector_result.c
         query = sa.select(cast_to_text(columns.document)).filter_by(**batch._asdict())
         rows = self._connection.execute(query.where(columns.detector.in_(detectors)).order_by(columns.detector))
-        return [DetectorResult.model_validate_json(row.document) for row in rows]
+        return [read_record(DetectorResult, row.document) for row in rows]
 
     def _extract_numbers(self, batch: BatchKey, results: Sequence[DetectorResult]) -> list[TrendedValues]:
         info = self._summary_info(batch) if any(result.begin is None for result in results) else {}
