@@ -1,4 +1,4 @@
-"""Ratios between the measures of a Gaussian's width, and the width that separates stars from cosmic rays."""
+"""Ratios between the measures of a Gaussian's width, and the limits that separate stars from cosmic rays and sky from noise."""
 
 import math
 
@@ -10,3 +10,6 @@ SIGMA_TO_FWHM = math.sqrt(8.0 * math.log(2.0))
 
 MAX_HIT_FWHM_PX = 1.8
 """Maximum FWHM of a cosmic ray along its shorter axis. Its charge diffuses by less than a pixel."""
+
+MIN_SKY_TO_NOISE = 3.0
+"""Minimum background in units of a pixel's noise. Without an overscan, the bias level can drift by that much."""

@@ -13,6 +13,7 @@ from pydantic import Field
 from payloads.calib_pixels import CalibPixels
 from payloads.calib_stats.kernels import NO_MASK, RegionStatistics, count_above, measure_region, sum_moments
 from payloads.calib_stats.residuals import add_residuals, apply_calib
+from payloads.combine.contamination import measure_lit_patch
 from payloads.isr.colours import grey_sample, has_colour_filters
 from payloads.isr.statistics import clipped_statistics
 from payloads.mask import NOT_FOR_STATISTICS
@@ -39,7 +40,7 @@ class CalibrationStatistics:
     * bias: ``bias_mean_pull``, mean over its standard error, and ``noise_over_nominal``, scatter over the camera's read
       noise; detector ``bias_mean_e``, ``bias_stdev_e``, ``bias_mean_pull_max``, ``noise_over_nominal_min`` and
       ``noise_over_nominal_max`` (a dead amp is as wrong as a noisy one);
-    * dark: ``dark_current_e_per_s``, ``n_hot_px``, on amps and detector (and detector ``hot_px_fraction``);
+    * dark: ``dark_current_e_per_s``, ``n_hot_px``, on amps and detector (and detector ``hot_px_fraction`` and ``lit_patch_sigma``);
     * flat: ``flat_level_e``, ``flat_scatter`` (stdev over mean), ``flat_noise_over_expected`` (stdev over that of the
       light and the read noise together; the pixels' unequal response adds to it); detector ``flat_level_e``,
       ``flat_scatter`` and ``flat_noise_over_expected`` (median over the amps), ``flat_amp_scatter`` (scatter of the
@@ -114,6 +115,11 @@ class CalibrationStatistics:
         for name, amp_metrics in metrics_by_amp.items():
             frame.amps.setdefault(name, {}).update(amp_metrics)
         frame.metrics.update(_detector_metrics(frame.info.image_type, metrics_by_amp, image.size))
+
+        has_bias_steps = frame.metrics.get("includes_bias") and len(frame.detector.amps) > 1
+        noise_e = frame.metrics["stdev_e"]
+        if frame.info.image_type is ImageType.DARK and isinstance(noise_e, float) and noise_e and not has_bias_steps:
+            frame.metrics["lit_patch_sigma"] = measure_lit_patch(image) * frame.gain / noise_e
 
     def _dark_metrics(
         self, frame: Frame, statistics: RegionStatistics | None, gain: float, box: tuple[int, int, int, int]

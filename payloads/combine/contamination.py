@@ -7,9 +7,13 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
+from payloads.quantiles import median
 
 N_CELLS = 16
 """Number of cells along each axis of a dark, in which its level is measured."""
+
+N_EDGE_CELLS = 2
+"""Number of cells along the edge in which amplifiers glow and the bias settles."""
 
 MAX_DARK_CURRENT_RATIO = 1.5
 """Ratio by which the dark current itself may differ between the upper and the lower quartile of a sensor's area."""
@@ -37,14 +41,43 @@ def measure_uneven_light(dark: NDArray[np.float32]) -> float:
     >>> [round(measure_uneven_light(0.1 + 3 * np.exp(-x / scale_px)), 1) for scale_px in (200, 20)]
     [0.8, 0.0]
     """
-    levels = [
-        np.median(cell)
-        for band in np.array_split(dark[:: max(1, len(dark) // 256)], N_CELLS)
-        for cell in np.array_split(band, N_CELLS, axis=1)
-        if cell.size
-    ]
-    low, high = np.percentile(levels, (25, 75))
+    low, high = np.percentile(_measure_cells(dark), (25, 75))
     return max(0.0, float(high - low - (MAX_DARK_CURRENT_RATIO - 1.0) * max(low, 0.0)))
+
+
+def measure_lit_patch(dark: NDArray[np.float32]) -> float:
+    """Return the height of a patch of light within a dark, in its unit. The dark may include the bias.
+
+    Smooth gradients of the bias and the dark current do not count, nor does a glow that is brightest at the edge.
+
+    Examples
+    --------
+    >>> y, x = np.mgrid[:480, :640].astype(np.float32)
+    >>> patch, glow = 30 * (np.hypot(x - 300, y - 200) < 100), 300 * np.exp(-np.hypot(x, y) / 100)
+    >>> [measure_lit_patch(500 + 0.1 * x + light) > 20 for light in (patch, glow)]
+    [True, False]
+    """
+    levels = _measure_cells(dark)
+    if levels.size < N_CELLS**2 or not np.isfinite(levels).all():
+        return 0.0
+
+    y, x = np.mgrid[:N_CELLS, :N_CELLS].reshape(2, -1)
+    terms = np.column_stack((np.ones_like(x), x, y, x * x, x * y, y * y))
+    inner = np.s_[N_EDGE_CELLS:-N_EDGE_CELLS, N_EDGE_CELLS:-N_EDGE_CELLS]
+    above_plane, above_quadric = (
+        levels - (columns @ np.linalg.lstsq(columns, levels.ravel(), rcond=None)[0]).reshape(levels.shape)
+        for columns in (terms[:, :3], terms)
+    )
+    if 2 * above_plane[inner].max() < above_plane.max():
+        return 0.0
+    return float(np.percentile(above_quadric[inner], 98) - np.percentile(above_quadric[inner], 25))
+
+
+def _measure_cells(dark: NDArray[np.float32]) -> NDArray[np.float64]:
+    """Return the median level in each cell of a grid, which has fewer cells for a tiny image."""
+    bands = np.array_split(dark[:: max(1, len(dark) // 256)], min(N_CELLS, len(dark)))
+    n_columns = min(N_CELLS, dark.shape[1])
+    return np.array([[median(cell.ravel()) for cell in np.array_split(band, n_columns, axis=1)] for band in bands])
 
 
 def count_stars(flat: NDArray[np.float32], *, is_colour: bool) -> int:

@@ -3,6 +3,7 @@
 The night is followed exposure by exposure. A sweep establishes the best position. So does a move after which the stars
 are no wider than before it: comparing with the exposures just before the move keeps a slow change of the seeing out of
 the decision. After a move that widens the stars, the earlier position stays the best one for as long as they stay wide.
+One wide exposure may be a burst of seeing, so a return needs a second one, or the shape of defocus.
 
 Each exposure is also compared with the curve of the sweeps. If its stars are far sharper than they would be at its
 position, the positions no longer mean what they did: the focuser's counter was reset, or it has slipped.
@@ -63,6 +64,8 @@ class Advice:
         The newest FWHM relative to that in focus.
     is_after_wrong_move
         Whether the focuser has left the advised position, and the stars have been wide since.
+    is_unconfirmed
+        Whether only one exposure shows that, so that no return is advised yet.
     """
 
     action: FocusAction
@@ -72,6 +75,7 @@ class Advice:
     current_position: float | None = None
     growth: float | None = None
     is_after_wrong_move: bool = False
+    is_unconfirmed: bool = False
 
 
 @dataclass(frozen=True)
@@ -92,10 +96,10 @@ class _Prediction:
 
 @dataclass
 class _FilterHistory:
-    """The exposures of one filter that no wrong move has spoiled, and whether such a move is in effect now."""
+    """The exposures of one filter that no wrong move has spoiled, and the number of wide ones since such a move."""
 
     accepted: list[FocusPoint] = field(default_factory=list)
-    is_wrong: bool = False
+    n_wrong: int = 0
 
     @property
     def size(self) -> float:
@@ -173,9 +177,10 @@ class _Follower:
         history = self.histories.setdefault(point.physical_filter, _FilterHistory())
         expected = self.predict(point.physical_filter, point.temperature_c)
         has_moved = not history.accepted or point.position != history.accepted[-1].position
-        history.is_wrong = has_moved and expected is not None and self._is_wrong(point, history, expected)
-        if history.is_wrong:
+        if has_moved and expected is not None and self._is_wrong(point, history, expected):
+            history.n_wrong += 1
             return
+        history.n_wrong = 0
         history.accepted.append(point)
         if expected is not None and self._confirms_sweep(point, expected):
             known = replace(expected.reference.point, fwhm=point.fwhm)
@@ -226,7 +231,7 @@ class _Follower:
             MIN_HARMFUL_DEPTHS * depth if depth else MIN_JUMP_TO_STEP * usual_step
         ):
             return False
-        if history.is_wrong:
+        if history.n_wrong:
             return growth >= SHARP_RATIO
         is_comparable = point.follows(last, within=MAX_COMPARABLE_INTERVAL)
         return growth >= (MIN_WRONG_MOVE_GROWTH if is_comparable else MIN_DISTANT_GROWTH)
@@ -267,7 +272,7 @@ def advise(
         return replace(unknown, message=_describe_mismatch(follower.mismatch, _RESET))
     history = follower.histories.get(physical_filter, _FilterHistory())
     is_measured = is_same_filter and sweep is None and newest.size is not None
-    is_wrong, good_size = history.is_wrong and is_measured, expected.reference.point.size
+    is_wrong, good_size = history.n_wrong > 0 and is_measured, expected.reference.point.size
     is_return = is_wrong and follower.is_near(history.accepted[-1], expected)
     growth = (newest.size or 0.0) / (history.size if is_wrong else good_size or 1.0) if is_measured else None
     advice = replace(
@@ -280,6 +285,9 @@ def advise(
             return replace(advice, message=_describe_mismatch(follower.mismatch, "A move would not explain that."))
         if not (model.depth or newest.ring_diameter) and _is_counter_reset(advice, unit):
             return replace(unknown, message=f"The stars are too sharp for so large a move. {_RESET} Run a focus sweep.")
+        if is_wrong and history.n_wrong == 1 and not (newest.ring_diameter or newest.has_flat_tops):
+            message = "The stars are wider since the focuser moved, from seeing or focus. Take another exposure."
+            return replace(advice, action=FocusAction.STAY, message=message, is_unconfirmed=True)
         return replace(
             advice, action=FocusAction.MOVE, message=f"Set the focuser to {unit.format(expected.position)}. {basis}"
         )

@@ -33,6 +33,7 @@ class FocusPoint:
     fwhm: float | None = None
     round_fwhm: float | None = None
     ring_diameter: float | None = None
+    has_flat_tops: bool = False
     begin: datetime | None = None
     exposure_time_s: float | None = None
     temperature_c: float | None = None

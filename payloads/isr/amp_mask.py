@@ -78,7 +78,9 @@ def _follows_readout(is_unlit: NDArray[np.bool_]) -> bool:
     return bool(is_aligned[is_unlit].mean() >= MIN_RECTANGULAR_FRACTION)
 
 
-def mask_unlit_region(planes: IsrPlanes, layout: AmpLayout, amp: int, *, min_level: float, fill_pixels: bool) -> int:
+def mask_unlit_region(
+    planes: IsrPlanes, layout: AmpLayout, amp: int, *, min_level: float | None, fill_pixels: bool
+) -> int:
     """Mask the unlit region of an amplifier in place, and return its number of pixels.
 
     A region that is small, or does not have the shape of a readout fault, is not masked.
@@ -86,7 +88,8 @@ def mask_unlit_region(planes: IsrPlanes, layout: AmpLayout, amp: int, *, min_lev
     Parameters
     ----------
     min_level
-        Pixels of the 8x8-binned image below this level count as unlit, in the unit of the image.
+        Pixels of the 8x8-binned image below this level count as unlit, in the unit of the image. With None, the level says
+        nothing, and those without any noise count.
     fill_pixels
         Whether to replace the masked pixels by the median of the lit part.
     """
@@ -94,7 +97,11 @@ def mask_unlit_region(planes: IsrPlanes, layout: AmpLayout, amp: int, *, min_lev
     x1, y1 = x0 + layout.data.width, y0 + layout.data.height
     rows, columns = slice(-(-y0 // 8), y1 // 8), slice(-(-x0 // 8), x1 // 8)
     binned_amp = planes.binned[rows, columns]
-    is_unlit = binned_amp < min_level
+    if min_level is None and binned_amp.size:
+        is_unlit = cv2.morphologyEx(binned_amp, cv2.MORPH_GRADIENT, np.ones((3, 3))) == 0
+        is_unlit = cv2.dilate(is_unlit.view(np.uint8), np.ones((3, 3))) > 0
+    else:
+        is_unlit = binned_amp < (min_level or 0.0)
     if np.count_nonzero(is_unlit) < max(MIN_UNLIT_FRACTION * is_unlit.size, 1) or not _follows_readout(is_unlit):
         return 0
     fill_value = float(np.median(binned_amp[~is_unlit])) if not is_unlit.all() else 0.0

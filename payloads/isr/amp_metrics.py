@@ -136,11 +136,11 @@ def _mask_dead_amps(
     typical_noise = quantiles.median(valid_noises) if len(valid_noises) else np.nan
     if not typical_noise >= quantiles.median(gains):
         typical_noise = np.nan  # Below 1 ADU, a dead amp's lack of noise cannot be detected.
-    levels = medians * inputs.electrons_per_unit
+    levels = medians * inputs.electrons_per_unit if inputs.is_level_known else np.full_like(medians, np.nan)
     is_dead = find_dead_amps(read_noises, levels, usual_noise_e=typical_noise)
-    if is_illuminated(levels):
-        for index in np.flatnonzero(~is_dead & np.isfinite(levels)):
-            min_level = DEAD_LEVEL_E / inputs.electrons_per_unit[index]
+    if is_illuminated(levels) or not inputs.is_level_known:
+        for index in np.flatnonzero(~is_dead & np.isfinite(medians)):
+            min_level = DEAD_LEVEL_E / inputs.electrons_per_unit[index] if inputs.is_level_known else None
             if mask_unlit_region(planes, layout, int(index), min_level=min_level, fill_pixels=inputs.interpolate):
                 frame.amps[layout.names[index]].update(
                     n_bad=int(planes.flag_counts[index, BAD_COUNT_INDEX]),

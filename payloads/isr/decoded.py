@@ -16,12 +16,12 @@ from payloads.isr.fused import PlanePool, calibrate_readout, measure_overscans
 from payloads.isr.inputs import IsrInputs, IsrPlanes
 from payloads.isr.overscan_noise import measure_parallel_noise
 from payloads.isr.pixel_sample import Sample, SampleGrid, read_counts
+from payloads.isr.pixel_values import interpret_level, scale_to_counts
 from payloads.isr.readout import Readout, read_float_segments, read_segments
 from payloads.isr.steps import place_amps, run_steps
 from payloads.isr.strips import segment_rows
-from payloads.isr.subtracted_sky import with_subtracted_sky_noise
+from payloads.plugin import Frame
 from payloads.raw.segments import SegmentReader, UndecodedSegments
-from payloads.row_strips import RowStrips
 
 
 class _Buffers(threading.local):
@@ -52,11 +52,11 @@ class DecodedReadout:
         counts = self.readout.values
         return read_counts(grid, counts=counts, inputs=self.inputs, planes=self.planes, is_in_readout_order=True)
 
-    def calibrate(self, inputs: IsrInputs) -> tuple[IsrInputs, IsrPlanes]:
+    def calibrate(self, inputs: IsrInputs, frame: Frame) -> tuple[IsrInputs, IsrPlanes]:
         """Apply corrections, and return them with their result."""
         planes = self.planes
         planes.parallel_levels *= (inputs.gain / self.inputs.gain)[:, None]  # Another flat may bring other gains.
-        inputs = with_subtracted_sky_noise(inputs, self.readout.values)
+        inputs = interpret_level(inputs, self.readout.values, frame)
 
         calibrate_readout(self.readout, inputs, planes)
         _measure_noise_without_serial_overscan(inputs, planes, self.readout.parallel)
@@ -76,11 +76,11 @@ class DecodedStack:
         """Return a sample of the counts above the overscan [ADU]."""
         return read_counts(grid, counts=self.counts, inputs=self.inputs, planes=self.planes, is_in_readout_order=False)
 
-    def calibrate(self, inputs: IsrInputs) -> tuple[IsrInputs, IsrPlanes]:
+    def calibrate(self, inputs: IsrInputs, frame: Frame) -> tuple[IsrInputs, IsrPlanes]:
         """Apply corrections, and return them with their result."""
         planes = self.planes
         if inputs is not self.inputs:
-            inputs = with_subtracted_sky_noise(inputs, self.stack)
+            inputs = interpret_level(inputs, self.stack, frame)
             planes = run_steps(self.stack, inputs.with_calibs_cut_to_strips())
 
         layout = inputs.layout
@@ -89,10 +89,9 @@ class DecodedStack:
         return inputs, planes
 
 
-def decode_raw(
-    segments: UndecodedSegments, inputs: IsrInputs, strips: RowStrips | None
-) -> DecodedReadout | DecodedStack:
-    """Decode all rows of a raw, or only some strips, and measure its overscans."""
+def decode_raw(segments: UndecodedSegments, inputs: IsrInputs, frame: Frame) -> DecodedReadout | DecodedStack:
+    """Decode all rows of a raw, or only the frame's strips, and measure its overscans."""
+    strips = frame.strips
     n_rows, n_columns = segments.shape
     pool = buffers.pool
     rows = np.arange(n_rows)
@@ -102,11 +101,13 @@ def decode_raw(
     planes, readout = pool.acquire(inputs.layout, len(rows), n_columns)
 
     if _read_for_fused_kernels(segments, inputs, readout, rows=None if strips is None else rows):
+        scale_to_counts(readout.values, frame)
         measure_overscans(readout, inputs, planes)
         return DecodedReadout(inputs, planes, readout)
 
     stack = SegmentReader().read_all(segments).pixels.take(rows, axis=1)
-    inputs = with_subtracted_sky_noise(inputs, stack)
+    scale_to_counts(stack, frame)
+    inputs = interpret_level(inputs, stack, frame)
     counts = planes.image
     place_amps(stack[:, *inputs.layout.data.slices], inputs.layout, counts)
     return DecodedStack(inputs, run_steps(stack, inputs.with_calibs_cut_to_strips()), stack, counts)

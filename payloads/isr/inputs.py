@@ -174,6 +174,8 @@ class IsrInputs:
     serial_overscan: bool = True
     pedestal_adu: float = field(default=0.0, kw_only=True)
     """The zero level of an image without a serial overscan."""
+    is_level_known: bool = field(default=True, kw_only=True)
+    """False if another program has subtracted so much that the level says nothing about the sky."""
     parallel_overscan: bool = True
     crosstalk: NDArray[np.float32] | None = None
     quadratic_crosstalk: NDArray[np.float32] | None = None

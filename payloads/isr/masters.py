@@ -4,12 +4,12 @@ The programs differ. Siril and PixInsight write numbers from 0 to 1. ccdproc wri
 overscan. A dark may or may not include the bias. A flat is assumed to be calibrated, and may have any level.
 """
 
-import re
 from dataclasses import dataclass
 
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.isr.pixel_values import ELECTRONS, PER_SECOND
 from payloads.plugin import Frame
 from payloads.raw.segments import (
     SegmentReader,
@@ -23,19 +23,14 @@ from rapid.definitions.exposure.fits_header import FitsStructure
 from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.processed_files import is_bias_subtracted, read_pedestal_adu
+from rapid.definitions.exposure.xisf_files import FULL_SCALE_ADU
 from rapid.errors import PayloadError
-
-FULL_RANGE_ADU = 65_535
-"""The count that 1 stands for in an image with numbers from 0 to 1."""
 
 FLAT_LEVEL_ADU = 20_000.0
 """The level to which a flat is scaled, so that the corrections see a usual flat."""
 
 MIN_OFFSET_SIGMA = 3.0
 """Minimum level of a dark that includes the offset, in units of its scatter. Cameras keep their counts above zero."""
-
-_ELECTRONS = re.compile(r"electrons?|e-?(?![a-z])", re.IGNORECASE)
-_PER_SECOND = re.compile(r"/\s*s(ec(ond)?)?$|\bs\^?-1", re.IGNORECASE)
 
 
 @dataclass(frozen=True)
@@ -69,11 +64,11 @@ def read_master(structure: FitsStructure, frame: Frame) -> Master:
     segments, amps = _read_segments(structure, frame)
     values = HeaderValues(frame.header)
     unit = values.text("BUNIT") or ""
-    if _ELECTRONS.match(unit):
+    if ELECTRONS.match(unit):
         segments /= np.array([amp.gain for amp in amps], dtype=np.float32)[:, None, None]
-    elif _PER_SECOND.search(unit) is None and np.nanmax(segments) <= 1.0:
-        segments *= np.float32(FULL_RANGE_ADU)
-    if frame.info.image_type is ImageType.DARK and _PER_SECOND.search(unit):
+    elif PER_SECOND.search(unit) is None and np.nanmax(segments) <= 1.0:
+        segments *= np.float32(FULL_SCALE_ADU)
+    if frame.info.image_type is ImageType.DARK and PER_SECOND.search(unit):
         segments *= np.float32(frame.info.dark_time_s or frame.info.exposure_time_s or 1.0)
     low, level = np.nanpercentile(segments[:, *amps[0].data.slices][:, ::7], (16, 50))
     is_flat = frame.info.image_type is ImageType.FLAT

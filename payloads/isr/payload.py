@@ -132,13 +132,13 @@ class Isr:
         frame.strips = self._choose_strips(frame)
         make_inputs = partial(self._make_inputs, segments=segments, earlier_steps=frame.applied)
 
-        decoded = decode_raw(segments, make_inputs(frame), frame.strips)
+        decoded = decode_raw(segments, make_inputs(frame), frame)
 
         inputs = decoded.inputs
         if self.config.gain:
             inputs = CalibReview(frame, make_inputs, decoded.read_counts).run(inputs)
 
-        return decoded.calibrate(inputs)
+        return decoded.calibrate(inputs, frame)
 
     def _calibrate_master(self, frame: Frame, structure: FitsStructure) -> None:
         """Apply the corrections that the program which made a master has left out."""
@@ -160,6 +160,8 @@ class Isr:
         apply_optional_steps(frame, inputs, planes, self.config, buffers.scratch, excluded=excluded)
         frame.image, frame.mask, frame.variance = planes.image, planes.mask, planes.variance
         frame.binned = planes.binned
+        if frame.info.image_type.is_sky and not inputs.is_level_known:
+            frame.metrics["is_sky_level_unknown"] = True
         measure_amps(frame, inputs, planes, excluded)
         frame.blocks = planes.block_means
 

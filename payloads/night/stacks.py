@@ -61,9 +61,14 @@ class StackPlan:
     useful_rejects: dict[int, float]
 
     def is_chosen(self, exposure: GradedExposure, grades: Collection[Judgement]) -> bool:
-        """Return whether an exposure has one of some grades; without any, whether it adds depth."""
+        """Return whether an exposure has one of some grades; without any, whether it adds depth.
+
+        The exposures of a focus sweep are no keepers.
+        """
         if exposure.is_sky and not grades:
             return self.adds_depth(exposure)
+        if exposure.is_for_focus and set(grades) <= KEPT_GRADES:
+            return False
         return exposure.grade in (grades or KEPT_GRADES) and not exposure.is_doubtful_reject
 
     def choose_lights(self, grades: Collection[Judgement] = ()) -> dict[StackKey, list[GradedExposure]]:

@@ -87,6 +87,8 @@ class MeasuredImage:
     ----------
     total_mag : ndarray of shape (n_stars,)
         Instrumental magnitude of the total flux of ``quality.stars``; NaN if unknown.
+    is_level_known
+        If false, the sky of the areas is that which the noise implies.
     """
 
     image: NDArray[np.float32]
@@ -97,6 +99,7 @@ class MeasuredImage:
     scale_arcsec: float
     strips: RowStrips | None = None
     detection_sigma: float = QualitySettings.detection_sigma
+    is_level_known: bool = True
 
     def to_detector_pixels(self, positions: Array) -> Array:
         """Convert positions in the image, of shape (n, 2), to pixels of the detector."""
@@ -235,6 +238,8 @@ def _mean_by_area(plane: NDArray[Any]) -> Array:
 def _measure_sky_columns(measured: MeasuredImage) -> Columns:
     sky, size = measured.quality.sky, (SKY_SAMPLES_PER_SIDE, SKY_SAMPLES_PER_SIDE)
     smooth_sky_e = measured.gain * np.asarray(cv2.resize(sky.level_map, size))
+    if not measured.is_level_known:
+        smooth_sky_e += (measured.gain * (sky.noise or 0.0)) ** 2 - measured.gain * (sky.level or 0.0)
     median_sky_e = max(median(smooth_sky_e), MIN_SKY_E)
     sky_darkness = median_sky_e / np.where(
         smooth_sky_e > MIN_STRAY_LIGHT_RATIO * median_sky_e, smooth_sky_e, median_sky_e

@@ -145,6 +145,7 @@ class StarFieldMeasurer:
             scale_arcsec=find_scale_arcsec(frame),
             strips=frame.strips,
             detection_sigma=self._settings.detection_sigma,
+            is_level_known=not frame.metrics.get("is_sky_level_unknown"),
         )
         zero_point = self.calibrator.zero_point
         return measure_areas(

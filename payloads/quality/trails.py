@@ -10,8 +10,8 @@ from numpy.typing import NDArray
 from payloads.quality.footprints import TRUNCATION_FACTOR, Footprint
 from payloads.quality.overview import CoarseImage
 from payloads.quality.stars import Stars
-from payloads.quality.streaks import MAX_LINES, Line, find_lines_along_axes
-from payloads.quantiles import median
+from payloads.quality.streaks import MAX_LINES, MAX_NEAR_AXIS_SLOPE, Line, find_lines_along_axes
+from payloads.quantiles import median, medians
 
 MIN_AXIS_RATIO = 2.5
 """Minimum length of a trail relative to its width. The ellipticity of the PSF describes shorter ones."""
@@ -20,6 +20,8 @@ MIN_TRAILS, MIN_FRACTION = 3, 0.25
 MAX_ANGLE_DIFFERENCE_RAD = math.radians(10.0)
 MAX_LENGTH_RATIO = 1.3
 """Maximum ratio between the lengths of two trails of one movement."""
+MAX_SLIT_SPREAD = 0.1
+"""Maximum scatter of the images of a slit along their direction, relative to their length."""
 MIN_EVENNESS = 0.3
 """Minimum brightness along the middle of a trail relative to its maximum. A double star has a deeper gap."""
 ALONG_COLUMNS_RAD = math.radians(2.0)
@@ -58,6 +60,21 @@ class Trails:
     width_px: float | None = None
     angle_rad: float | None = None
     n_points: int | None = None
+
+
+def _are_abreast(centres: NDArray[np.complex128], angle_rad: float, length_px: float, *, extent_px: float) -> bool:
+    """Return whether parallel lines begin and end together, as those of an arc lamp do. Stars are scattered.
+
+    The trails of stars do so only if they cross the whole image, which is ``extent_px`` long in their direction.
+    """
+    axis_rad = 0.5 * math.pi * round(2.0 * angle_rad / math.pi)
+    follows_axis = abs(angle_rad - axis_rad) < MAX_NEAR_AXIS_SLOPE
+
+    # A spectrum may be turned as a whole, or only its slit.
+    along_px = (centres * np.exp(-1j * np.array([[angle_rad], [axis_rad]]))).real
+    spread_px = np.percentile(np.abs(along_px - medians(along_px)[:, None]), 75, axis=1).min()
+    ends_inside = length_px < (1.0 - 2 * MAX_SLIT_SPREAD) * extent_px
+    return bool(len(centres) >= MIN_TRAILS and follows_axis and ends_inside and spread_px < MAX_SLIT_SPREAD * length_px)
 
 
 def _is_trail(footprint: Footprint) -> bool:
@@ -122,6 +139,10 @@ def find_long_trails(
 
     length_px = max(abs(lines[index].span) for index in group)
     angle_rad = 0.5 * float(np.angle(phasors[group].sum())) % math.pi
+    centres = np.array([lines[index].start + lines[index].span / 2 for index in group])
+    extent_px = image.shape[int(abs(math.cos(angle_rad)) > abs(math.sin(angle_rad)))]
+    if _are_abreast(centres, angle_rad, length_px, extent_px=extent_px):
+        return Trails(fraction=0.0)
     return Trails(len(group), len(group) / (len(group) + n_stars), length_px, angle_rad=angle_rad)
 
 
@@ -155,10 +176,10 @@ def find_trails(footprints: list[Footprint]) -> Trails:
     shortest_trail_px = min(trail.major_px for trail in members)
     n_counted = n + sum(source.major_px < shortest_trail_px for source in sources)
     complete_lengths = lengths[is_in_group & ~is_truncated]
-    return Trails(
-        n=n,
-        fraction=n / n_counted,
-        length_px=median(complete_lengths) if len(complete_lengths) else float(lengths[is_in_group].max()),
-        width_px=width_px,
-        angle_rad=0.5 * float(np.angle(phasors[is_in_group].sum())) % math.pi,
-    )
+    length_px = median(complete_lengths) if len(complete_lengths) else float(lengths[is_in_group].max())
+    angle_rad = 0.5 * float(np.angle(phasors[is_in_group].sum())) % math.pi
+
+    centres = np.array([complex(trail.x, trail.y) for trail in members if not trail.is_truncated])
+    if len(centres) and _are_abreast(centres, angle_rad, length_px, extent_px=math.inf):
+        return Trails(fraction=0.0)
+    return Trails(n=n, fraction=n / n_counted, length_px=length_px, width_px=width_px, angle_rad=angle_rad)

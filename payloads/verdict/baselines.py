@@ -33,6 +33,8 @@ from payloads.verdict.features.models import CATALOGUE_SYSTEM, Features, StoredR
 from payloads.verdict.features.units import find_factors
 from payloads.verdict.table import ExposureTable, Mask
 
+N_RECENT_NIGHTS = 10
+"""Number of other nights from which a usual value is learned."""
 MIN_SEEING_RANGE = 0.1
 """Minimum range of the log FWHM above its best lasting value within which exposures count towards the usual one."""
 
@@ -154,12 +156,15 @@ class ExposureHistory:
         `Photometry.system`). They are not needed if fluxes are measured against a catalogue.
     accepted
         Exposures of any night that an observer has graded Good against their verdict.
+    later_nights
+        With hindsight, the nights after one that has few earlier ones, oldest first. They count only for the FWHM.
     """
 
     tonight: Sequence[Features] = ()
     nights: Sequence[NightBaselines] = ()
     same_field: Sequence[Features] = ()
     accepted: Sequence[Features] = ()
+    later_nights: Sequence[NightBaselines] = ()
 
 
 def summarise_night(records: Sequence[Features], configuration: tuple[str, str]) -> NightBaselines:

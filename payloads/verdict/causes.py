@@ -166,6 +166,11 @@ class CauseKind(StrEnum):
         {"flat": Message("This looks like a flat: it is evenly lit to {level:,.0f} e⁻ and has no stars",
                          "Check whether it is one; if so, correct the image type in the header.", Judgement.CANNOT_TELL)},
         is_always_reported=True, role=Role.NO_IMAGE)
+    NO_STAR_FIELD = "no_star_field", CauseSpec(
+        "No star field", "The sources are misshapen, but nothing shows that they are stars.",
+        {"other": Message("This does not look like a star field, so the shapes of its sources are not judged",
+                          grade=Judgement.CANNOT_TELL)},
+        is_always_reported=True, role=Role.NO_IMAGE)
     COVER_CLOSED = "cover_closed", CauseSpec(
         "No light from the sky", "Neither stars nor sky background reach the camera.",
         {"dark": Message("No light from the sky: the dome, a cover or the shutter may be closed",

@@ -8,7 +8,7 @@ from typing import cast
 from payloads.focus.points import FocuserUnit, FocusPoint
 from payloads.focus.recognition import MAX_EXPOSURES_PER_POSITION
 from payloads.verdict.features.models import ExposureSetup, Features
-from payloads.verdict.star_shapes import has_doubles, has_rings, has_trails
+from payloads.verdict.star_shapes import has_doubles, has_flat_tops, has_rings, has_trails
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.camera.readout import Optics
 from rapid.definitions.exposure.models import ImageType
@@ -100,6 +100,7 @@ def read_focus_points(records: Sequence[Features], setup: ExposureSetup | None =
                 fwhm=psf.fwhm_arcsec.value if psf else None,
                 round_fwhm=psf.budget.undiagnosed_fwhm if psf and psf.budget and psf.budget.motion else None,
                 ring_diameter=record.sources.ring_diameter_arcsec if record.sources and has_rings(record) else None,
+                has_flat_tops=has_flat_tops(record),
                 begin=own.begin,
                 exposure_time_s=own.exposure_time_s,
                 temperature_c=own.temperature_c if own.temperature_key in {sensor, None} else None,

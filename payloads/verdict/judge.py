@@ -12,7 +12,7 @@ from payloads.verdict.features.inputs import DetectorLike, SummaryLike
 from payloads.verdict.features.models import Features
 from payloads.verdict.features.spectrum import extract_spectrum_features
 from payloads.verdict.header_claims import doubt_stale_card, judge_experiment, judge_test_without_stars
-from payloads.verdict.limits import check_limits, find_nearest_limits, list_unmeasured
+from payloads.verdict.limits import check_limits, find_nearest_limits, list_guesses, list_unmeasured
 from payloads.verdict.precedence import diagnose
 from payloads.verdict.requirements import Requirements, load_requirements
 from payloads.verdict.sentences import describe_cause, describe_site_cause
@@ -83,6 +83,7 @@ def judge_features(
     if any(diagnosis.voids_measurements for diagnosis in diagnoses):
         checks, unmeasured = [], [entry for entry in unmeasured if entry.code == UnmeasuredCode.PENDING_DETECTORS]
     unmeasured += [] if features.setup.has_pixel_scale else [NO_PIXEL_SCALE]
+    unmeasured += list_guesses(features)
     causes = [describe_cause(diagnosis, features) for diagnosis in diagnoses]
     on_metrics = find_nearest_limits(signals)
     missed_metrics = (check for check in checks if check.is_on_metric and check.judgement.is_miss)

@@ -9,6 +9,7 @@ import math
 
 from payloads.measured import as_finite_float, find_metric
 from payloads.verdict.estimators import BAD_FWHM_RATIO, MAX_GOOD_FWHM_RATIO, MIN_BASELINE_EXPOSURES, Baseline
+from payloads.verdict.features.models import Features
 from payloads.verdict.formatting import count_decimals, format_names
 from payloads.verdict.grades import Judgement, LimitedQuantity
 from payloads.verdict.requirements import Requirement
@@ -17,6 +18,7 @@ from payloads.verdict.star_shapes import has_rings, has_trails
 from payloads.verdict.verdict import Check, NotMeasured, UnmeasuredCode
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.plurals import pluralize
+from rapid.definitions.exposure.xisf_files import FULL_SCALE_ADU
 from rapid.definitions.metrics import describe
 
 CHECK_DECIMALS = 4
@@ -59,7 +61,7 @@ def make_check(
     *,
     baseline: float | None = None,
     bad_limit: float | None = None,
-    is_learned: bool = False,
+    learned_from: Baseline | None = None,
 ) -> Check:
     """Return the check of one quantity against its limit.
 
@@ -80,7 +82,8 @@ def make_check(
         judgement=_grade(value, limit, bad_limit, is_upper=name.is_upper),
         source=source,
         baseline=None if baseline is None else round(baseline, CHECK_DECIMALS),
-        is_learned=is_learned,
+        is_learned=learned_from is not None,
+        has_few_peers=learned_from is not None and 0 < learned_from.n < MIN_BASELINE_EXPOSURES,
     )
 
 
@@ -166,7 +169,7 @@ def _check_fwhm(signals: Signals) -> Check | None:
         return None
     bad_limit = math.inf if signals.features.has_doubtful_psf else baseline * BAD_FWHM_RATIO
     limit, source = baseline * MAX_GOOD_FWHM_RATIO, _describe_baseline(usual)
-    return make_check(name, value, limit, source, baseline=baseline, bad_limit=bad_limit, is_learned=True)
+    return make_check(name, value, limit, source, baseline=baseline, bad_limit=bad_limit, learned_from=usual)
 
 
 def _check_ellipticity(signals: Signals) -> Check | None:
@@ -186,7 +189,7 @@ def _check_ellipticity(signals: Signals) -> Check | None:
     if signals.features.has_doubtful_psf:
         limit, bad_limit = limit + error, math.inf
     source = _describe_baseline(usual)
-    return make_check(name, value, limit, source, baseline=baseline, bad_limit=bad_limit, is_learned=True)
+    return make_check(name, value, limit, source, baseline=baseline, bad_limit=bad_limit, learned_from=usual)
 
 
 def _check_sky(signals: Signals) -> Check | None:
@@ -222,8 +225,9 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
     if signals.counts.are_unconfirmed:
         reason = "the sources may be cosmic rays: no other exposure shows them"
         unmeasured.append((UnmeasuredCode.RECURRENCE, "Recurrence of the stars", reason))
-    if features.psf is not None and on_fwhm is None and signals.blur.expected_fwhm is None:
-        unmeasured.append(("baseline", "Usual FWHM", "this telescope has no other exposures in focus yet"))
+    needs_usual_fwhm = on_fwhm is None and not (signals.focus.is_declared or signals.setup.is_defocused)
+    if features.psf is not None and needs_usual_fwhm and signals.blur.expected_fwhm is None:
+        unmeasured.append((UnmeasuredCode.BASELINE, "Usual FWHM", "this telescope has no other exposures in focus yet"))
     if signals.light.extinction is None and on_flux is not None and on_flux.limit is not None:
         unmeasured.append((UnmeasuredCode.TRANSPARENCY, "Transparency", _explain_missing_flux(signals)))
     if features.psf is not None and features.setup.monitor_arcsec is None:
@@ -233,6 +237,17 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
             title = entry.title or describe(metric).title
             unmeasured.append((UnmeasuredCode.METRIC, title, _explain_missing_metric(signals, metric)))
     return [NotMeasured(code=code, what=what, why=why) for code, what, why in unmeasured]
+
+
+def list_guesses(features: Features) -> list[NotMeasured]:
+    """Return what has been assumed about the values of the pixels."""
+    guesses = {}
+    if scale := features.setup.assumed_scale:
+        unit = "fractions of the 16-bit range" if scale == FULL_SCALE_ADU else "counts per second"
+        guesses["Scale of the pixels"] = f"the pixel values are taken for {unit}"
+    if features.background and not features.background.is_level_known:
+        guesses["Level of the sky"] = "the sky was subtracted or is far below the noise, so it is taken from the noise"
+    return [NotMeasured(code=UnmeasuredCode.PIXEL_VALUES, what=what, why=why) for what, why in guesses.items()]
 
 
 def _explain_missing_metric(signals: Signals, metric: str) -> str:
@@ -262,7 +277,8 @@ def _explain_missing_psf(signals: Signals) -> str:
     if sources.n_star_like:
         return f"the image has {pluralize(sources.n_star_like, 'star')}, but none is bright, unsaturated and isolated"
     if sources.n_sources:
-        return f"the image has {pluralize(sources.n_sources, 'source')}, but none has the shape of a star"
+        n_sources = pluralize(sources.n_sources, "source")
+        return f"this does not look like a star field: the image has {n_sources}, but none has the shape of a star"
     return "no stars were detected"
 
 

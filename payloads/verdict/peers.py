@@ -78,8 +78,8 @@ class Night:
         The exposure's own row, and its measurements as far as they rest on enough light.
     accepted
         The rows that an observer has graded Good against their verdict.
-    earlier_nights
-        The baselines of the earlier nights in all filters, oldest first.
+    earlier_nights, later_nights
+        The baselines of the other nights in all filters, oldest first.
     """
 
     def __init__(self, features: Features, history: ExposureHistory) -> None:
@@ -87,6 +87,7 @@ class Night:
         by_position = {record.position: record for record in records}
         self.table = ExposureTable(by_position.values(), features.setup.units)
         self.earlier_nights = [_get_converter(night)(features.setup.units) for night in history.nights]
+        self.later_nights = [_get_converter(night)(features.setup.units) for night in history.later_nights]
         self.nights_in_setup = [
             night for night in self.earlier_nights if night.configuration == features.setup.configuration
         ]

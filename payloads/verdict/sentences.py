@@ -7,7 +7,6 @@ from typing import Any
 from payloads.verdict.features.models import Features
 from payloads.verdict.formatting import format_mag, format_names, format_percent, format_ratio, format_size
 from payloads.verdict.grades import LimitedQuantity
-from payloads.verdict.limits import FEW_EXPOSURES_REASON
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.precedence import Diagnosis
 from payloads.verdict.requirements import Requirement
@@ -109,6 +108,6 @@ def describe_miss(check: Check, fwhm: float | None, *, is_declared: bool) -> str
     elif check.baseline is None:
         comparison = f"general limit {show(check.limit)}"
     else:
-        adverb = "otherwise" if check.source == FEW_EXPOSURES_REASON else "usually"
+        adverb = "otherwise" if check.has_few_peers else "usually"
         comparison = f"{adverb} {show(check.baseline * to_delivered)} on this telescope"
     return f"{'FWHM' if is_fwhm else quantity.label} {delivered} ({comparison})."

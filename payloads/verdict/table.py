@@ -14,7 +14,16 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import MAX_HIT_FWHM_PX
-from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO, Array, find_clear_level, find_median, find_quantile
+from payloads.verdict.estimators import (
+    CLEAR_WIDTH_MAG,
+    MAX_GOOD_FWHM_RATIO,
+    MIN_BASELINE_EXPOSURES,
+    N_LASTING_EXPOSURES,
+    Array,
+    find_clear_level,
+    find_median,
+    find_quantile,
+)
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, RegionKind, Units
 from payloads.verdict.features.units import convert_features
 from payloads.verdict.identity_cache import cache_by_identity
@@ -30,6 +39,8 @@ LOST_LIGHT_MAG = 2.5
 LOST_STAR_FRACTION, FEW_SOURCES, MIN_USUAL_STARS = 0.4, 12, 4
 """Fraction of a field's usual stars below which they count as lost; the number of sources that dust and hot pixels can
 give; and the number of stars that a field must usually have."""
+MIN_MISLABELLED_MAG = 0.3
+"""Step in flux from which a first exposure can have had another filter or exposure time. A smaller one misses no limit."""
 MIN_SHARPNESS_RATIO = 0.65
 """FWHM, relative to that of the sharpest confirmed stars, that a change of the seeing does not reach."""
 
@@ -134,8 +145,8 @@ class ExposureTable:
     is_too_sharp
         The rows whose "stars" are probably cosmic rays, although their own pixels do not show that.
     is_valid
-        The rows with which others can be compared: they show stars, are meant to be in focus, and have the filter that
-        their header names.
+        The rows with which others can be compared: they show stars, are meant to be in focus, and have the filter and
+        the exposure time that their header names.
     """
 
     configuration = Column(lambda record: _number(record.setup.configuration))
@@ -167,6 +178,7 @@ class ExposureTable:
     has_doubtful_psf = Column("has_doubtful_psf")
 
     n_ccds = Column("electronics.n_results", is_positive=True)
+    is_spectrum = Column("is_spectrum")
     n_sources = Column("sources.n_sources")
     n_stars = Column("sources.n_stars")
     n_star_like = Column("sources.n_star_like")
@@ -189,6 +201,7 @@ class ExposureTable:
     dark_level_e = Column("background.dark_level_e", is_positive=True)
     moon_ratio = Column("background.moon_ratio", is_positive=True)
     sun_altitude_deg = Column("background.sun_altitude_deg")
+    is_level_known = Column("background.is_level_known")
     shows_sky = Column("background.shows_sky")
     includes_offset = Column("background.includes_offset")
     floor_e = Column("background.structure.floor_e", is_positive=True)
@@ -202,6 +215,7 @@ class ExposureTable:
         if units and set(map(_read_units, ordered)) != {units}:
             ordered = [convert_features(record, units) for record in ordered]
         self._read(ordered)
+        self._is_mislabelled = self._find_mislabelled()
 
         is_starless = (self.n_stars + self.n_star_like + self.has_rings + self.has_trails) == 0
         is_lost = (
@@ -209,7 +223,11 @@ class ExposureTable:
         )
         self.has_lost_light: Mask = is_lost & (self.has_trails == 0)
         self.is_valid: Mask = (
-            ~self.has_lost_light & ~is_starless & (self.is_routine == 1) & (self.has_wrong_filter == 0)
+            ~self.has_lost_light
+            & ~is_starless
+            & (self.is_routine == 1)
+            & (self.has_wrong_filter == 0)
+            & ~self._is_mislabelled
         )
 
         self.is_too_sharp = self._find_too_sharp() & (self.has_trails == 0)
@@ -223,6 +241,28 @@ class ExposureTable:
         self.records = records
         self.columns = list(np.array(list(map(_read_row, records))).reshape(-1, len(_READERS)).T)
 
+    def _find_mislabelled(self) -> Mask:
+        """Return the first exposures of fields that are far brighter than those which follow at once, and are steady.
+
+        Cloud neither comes in one step nor stays constant, and it does not dim the sky exactly as much as the stars.
+        """
+        is_mislabelled = np.zeros(len(self.records), dtype=np.bool_)
+        for system in set(self.system[self.dimming_mag > MIN_MISLABELLED_MAG].tolist()) - {CATALOGUE_SYSTEM}:
+            rows = np.flatnonzero(self.system == system)
+            first, following = rows[0], rows[1 : N_LASTING_EXPOSURES + 1]
+            if self.is_tied[first] or not self.dimming_mag[rows[1:]].min() > MIN_MISLABELLED_MAG:
+                continue
+
+            following = following[[self.records[row].day_obs == self.records[first].day_obs for row in following]]
+            dimming_mag = self.dimming_mag[following]
+            is_steady = len(following) >= MIN_BASELINE_EXPOSURES and np.ptp(dimming_mag) < CLEAR_WIDTH_MAG
+
+            sky_rate = np.where(self.includes_offset == 1, math.nan, self.sky_e / self.exposure_time_s)
+            sky_mag = 2.5 * np.log10(sky_rate[first] / sky_rate[following])
+            is_scaled = len(following) > 0 and (np.abs(sky_mag - dimming_mag) < CLEAR_WIDTH_MAG).all()
+            is_mislabelled[first] = is_steady or is_scaled
+        return is_mislabelled
+
     def _find_dimmed(self) -> Mask:
         """Return the rows whose stars are more than `LOST_LIGHT_MAG` fainter than under a clear sky."""
         is_dimmed = self.dimming_mag > min(0.0, find_quantile(self.dimming_mag, 0.0)) + LOST_LIGHT_MAG
@@ -234,7 +274,7 @@ class ExposureTable:
     def _find_clear_dimming(self, system: float) -> float:
         if system == CATALOGUE_SYSTEM:
             return 0.0
-        rows = self.system == system
+        rows = (self.system == system) & ~self._is_mislabelled
         clear = find_clear_level(self.dimming_mag[rows], self.dimming_error_mag[rows])
         return clear.value if clear else 0.0
 

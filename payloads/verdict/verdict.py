@@ -17,6 +17,7 @@ A display may show plain green only if ``is_plain`` is true. ``causes``, ``check
 from collections.abc import Iterable
 from datetime import datetime
 from enum import StrEnum
+from operator import not_
 from typing import Any
 
 from pydantic import Field, model_validator
@@ -51,7 +52,13 @@ class UnmeasuredCode(StrEnum):
 
     TRANSPARENCY = "transparency"
     FOCUS = "focus"
+    BASELINE = "baseline"
+    """There is neither a limit on the FWHM nor another exposure to compare it with."""
+
     RECURRENCE = "recurrence"
+    PIXEL_VALUES = "pixel_values"
+    """The scale of the pixels or the level of the sky is a guess."""
+
     PIXEL_SCALE = "pixel_scale"
     """The camera has none, so that all sizes are in pixels."""
 
@@ -65,7 +72,11 @@ class UnmeasuredCode(StrEnum):
     """A metric that the site limits. Its check has no value."""
 
 
-UNCHECKED: dict[str, str] = {UnmeasuredCode.TRANSPARENCY: "clouds", UnmeasuredCode.FOCUS: "focus"}
+UNCHECKED: dict[str, str] = {
+    UnmeasuredCode.TRANSPARENCY: "clouds",
+    UnmeasuredCode.BASELINE: "sharpness",
+    UnmeasuredCode.FOCUS: "focus",
+}
 """The unmeasured quantities that add a note such as "cloud not checked" to a good grade, with the name of each check."""
 
 
@@ -114,6 +125,9 @@ class Check(FrozenModel):
     source: str = Field(default="", description="Reason for this limit, and its author.")
     baseline: float | None = Field(default=None, description="Usual value for this camera and filter; None if unknown.")
     is_learned: bool = Field(default=False, description="Whether no limit is set, so that it follows the baseline.")
+    has_few_peers: bool = Field(
+        default=False, exclude_if=not_, description="Whether the baseline rests on one or two exposures."
+    )
     factors: dict[str, float] = Field(
         default_factory=dict,
         exclude_if=lambda factors: not factors,

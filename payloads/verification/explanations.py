@@ -73,6 +73,9 @@ _EXPLANATIONS = {
     "LIGHT": _Explanation(
         "Light has reached the darks: their level varies by {value} across the sensor",
         "Repeat the darks at night, or with the camera covered.", lambda value: f"{_format_electrons(value)}/s"),
+    "PATCH": _Explanation(
+        "Light leak: a patch of the dark is brighter than the rest by {value} times the noise",
+        "Repeat the darks at night, or with the camera covered.", _format_plain),
     "STARS": _Explanation(
         "There are {value} stars in the master flat", "Move the telescope between sky flats, and take five or more.",
         _format_plain),
@@ -122,7 +125,7 @@ _CHANGED_GAIN = Fault("changed_gain", "Changed gain", _CHECK_ELECTRONICS)
 MIN_LIVE_RATIO = -0.9
 """Value of the test RATIO below which an amplifier shows no light."""
 
-TESTS_BY_PRECEDENCE = ("READ_NOISE", "SATURATED", "LEVEL", "LIGHT", "DARK_CURRENT", "MEAN", "RATIO")
+TESTS_BY_PRECEDENCE = ("READ_NOISE", "SATURATED", "LEVEL", "LIGHT", "PATCH", "DARK_CURRENT", "MEAN", "RATIO")
 """The tests that point to a cause. A fault that fails one of them often fails the later ones and all others too."""
 
 _EXPLAINED_KINDS = frozenset({"bias", "dark", "flat"})

@@ -508,14 +508,14 @@ def is_applicable(test: str, kind: str, metrics: Mapping[str, Metric]) -> bool:
     return not metrics.get("is_imported") or test == "PIXELS" or (kind, test) == ("bias", "LEVEL")
 
 
-_METRIC_BY_OPTIONAL_TEST = {"LIGHT": "uneven_light_e_per_s", "STARS": "n_stars_in_flat"}
+_METRIC_BY_OPTIONAL_TEST = {"LIGHT": "uneven_light_e_per_s", "PATCH": "lit_patch_sigma", "STARS": "n_stars_in_flat"}
 """The tests whose metrics the builds of earlier releases may lack."""
 
 _BUILD_MEASURES = {"LEVELS": _input_level_scatter, "CLIPPED": _metric("n_clipped_fraction")}
 
 DETECTOR_MEASURES: dict[str, dict[str, Callable[[DetectorInputs], Statistic]]] = {
     "bias": dict(_BUILD_MEASURES),
-    "dark": {**_BUILD_MEASURES, "LIGHT": _uneven_light},
+    "dark": {**_BUILD_MEASURES, "LIGHT": _uneven_light, "PATCH": _metric("lit_patch_sigma")},
     "flat": {**_BUILD_MEASURES, "SCATTER": _amp_level_scatter, "STARS": _metric("n_stars_in_flat")},
     "ptc": {"N_PAIRS": _metric("n_pairs")},
     "linearity": {"N_LEVELS": _metric("n_levels")},

@@ -303,6 +303,9 @@ metrics:
   # Stars
   quality_mode: {title: Measurement mode, description: "The kind of image that was measured; photo means stars in focus."}
   stars_may_be_hits: {title: Stars may be cosmic rays, description: "Present if the PSF stars are so sharp or so few that one image cannot tell them from cosmic rays."}
+  assumed_scale: {title: Assumed scale of the pixels, unit: "", decimals: 0, description: "Factor that converts a file's fractions of the full range, or its rates, to counts."}
+  is_sky_level_unknown: {title: Sky level unknown, description: "Present if another program has left a level below three times the noise."}
+  lit_patch_sigma: {title: Lit patch, unit: "", decimals: 1, description: "Height of a patch of light within a dark, in units of a pixel's noise."}
   sky_crowding: {title: Crowding, decimals: 1, description: "Variance of the background relative to that from pixel to pixel, if faint stars or other structure clearly raise it."}
   bleed_level_e: {title: Level of bleeds, decimals: 0, description: "Present if stars or a spectrum bleed or clip below the camera's saturation level. Pixels near this level are flagged as suspect."}
   star_count_ok: {title: Enough stars for the PSF, description: "Whether enough stars were found to measure the PSF."}

@@ -8,7 +8,7 @@ from pathlib import Path
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Features
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.requirements import Requirements, load_requirements
-from payloads.verdict.signals.earlier_nights import list_used_values
+from payloads.verdict.signals.earlier_nights import list_later_values, list_used_values
 from payloads.verdict.star_shapes import is_out_of_focus
 from rapid import __version__
 from rapid.definitions.camera.models import Camera
@@ -128,7 +128,8 @@ class Comparisons:
         if kind == BASELINES:
             _, configuration, epoch = selection
             nights = self._features.earlier_baselines(selector, tuple(configuration), epoch)
-            return list_used_values(nights, tuple(configuration))
+            later = self._features.later_baselines(selector, tuple(configuration), epoch)
+            return *list_used_values(nights, tuple(configuration)), *list_later_values(later)
         if kind == FIELD:
             records = self._features.clearest_of_field(selector, *selection)
         else:

@@ -30,7 +30,7 @@ class Hindsight:
     Attributes
     ----------
     revisions
-        The text of the stored verdict and the verdict with hindsight, by the name of the summary.
+        The `_outline` of the stored verdict and the verdict with hindsight, by the name of the summary.
     problem
         Why the night could not be judged again; empty if it was.
     unit_factors
@@ -52,7 +52,7 @@ class Hindsight:
         revised: Sequence[tuple[ExposureSummary, Verdict]],
     ) -> "Hindsight":
         """Return the hindsight of some summaries of a night, from their `revise_verdicts`."""
-        revisions = {_name_summary(summary): (_read_text(summary), verdict) for summary, verdict in revised}
+        revisions = {_name_summary(summary): (_outline(summary.verdict), verdict) for summary, verdict in revised}
         if not summaries or (camera := find_camera(summaries[0].camera)) is None:
             return cls(revisions)
         return cls(
@@ -75,7 +75,10 @@ class Hindsight:
         It stays as it is if it has no stored features, or has got a new verdict in the meantime.
         """
         stored, revised = self.revisions.get(_name_summary(summary), ("", None))
-        if revised is None or stored != _read_text(summary):
+        if revised is None:
+            return summary
+        is_of_earlier_release = stored[:1].isupper()  # Up to version 0.8.0, the verdict's text was stored.
+        if stored != _outline(summary.verdict) and not is_of_earlier_release:
             return summary
         metrics = summary.metrics
         if sweep_fit := self.sweep_fits.get(summary.exposure):
@@ -99,8 +102,12 @@ def _name_summary(summary: ExposureSummary) -> str:
     return f"{summary.run} {summary.exposure} {summary.pipeline} {summary.version}"
 
 
-def _read_text(summary: ExposureSummary) -> str:
-    return summary.verdict.text if summary.verdict else ""
+def _outline(verdict: Verdict | None) -> str:
+    """Return a text that differs between two verdicts unless they have the same findings, however these are worded."""
+    if verdict is None:
+        return ""
+    causes = [f"{cause.kind}.{cause.variant}={cause.size}" for cause in verdict.causes_to_correct]
+    return " ".join((verdict.judgement, *causes, *(entry.code for entry in verdict.not_measured)))
 
 
 def read_stored_hindsight(results: ResultsStore, night: NightKey) -> Hindsight | None:

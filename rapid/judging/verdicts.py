@@ -43,7 +43,7 @@ N_NEARBY_SUMMARIES = 12
 """Number of summaries to read: this exposure and at least three before it, with up to three pipelines each."""
 N_RECENT_REFERENCES = 3
 """Number of preceding exposures on which the features depend even with a catalogue."""
-COMPARISON_CODES = frozenset({UnmeasuredCode.TRANSPARENCY, "baseline"})
+COMPARISON_CODES = frozenset({UnmeasuredCode.TRANSPARENCY, UnmeasuredCode.BASELINE})
 """The codes in `Verdict.not_measured` of the checks that need other exposures: cloud and the usual FWHM."""
 AUXILIARY_PREFIXES = ("wavefront_", "guider_")
 """Prefixes of the metrics that are not measured on the science images."""

@@ -18,6 +18,7 @@ from tests.skies.labels import FOLDER, FrameSet, load_sets
 from tests.skies.observe import observe
 from tests.skies.pixels import MissingPixelsError, PixelSource
 from tests.skies.score import Score, score_set
+from tests.skies.storage import score_storage
 from tests.support.fork_server import ForkedProcess, start_roles_with
 from tests.support.leftovers import stop_leftovers
 
@@ -40,7 +41,10 @@ def run_set(frame_set: FrameSet, source: PixelSource) -> Score:
     try:
         files = source.provide(frame_set)
         with tempfile.TemporaryDirectory(prefix="skies-") as folder:
-            return score_set(frame_set, *observe(frame_set, files, Path(folder)))
+            score = score_set(frame_set, *observe(frame_set, files, Path(folder)))
+        with tempfile.TemporaryDirectory(prefix="skies-") as folder:
+            stored = score_storage(frame_set, files, Path(folder))
+        return Score(score.results | stored.results, score.texts, score.counts + stored.counts)
     except MissingPixelsError as error:
         print(f"{frame_set.name} is skipped: {error}", flush=True)
         return Score(counts=Counter(["sets skipped"]))

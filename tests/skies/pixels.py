@@ -1,5 +1,6 @@
 """Provide the files of a set: from the cache, from existing copies, or from their public source."""
 
+import bz2
 import contextlib
 import gzip
 import hashlib
@@ -37,7 +38,7 @@ def compute_checksum(content: bytes) -> str | None:
     """
     digest = hashlib.sha256()
     try:
-        with warnings.catch_warnings(action="ignore"), fits.open(io.BytesIO(_gunzip(content))) as hdus:
+        with warnings.catch_warnings(action="ignore"), fits.open(io.BytesIO(_decompress(content))) as hdus:
             image = next(hdu.data for hdu in hdus if hdu.is_image and hdu.data is not None)
             digest.update(image.astype("<f4").tobytes())
     except Exception:  # noqa: BLE001 - astropy and its decompressors raise many kinds for a damaged file
@@ -45,7 +46,9 @@ def compute_checksum(content: bytes) -> str | None:
     return digest.hexdigest()[:32]
 
 
-def _gunzip(content: bytes) -> bytes:
+def _decompress(content: bytes) -> bytes:
+    if content.startswith(b"BZh"):
+        return bz2.decompress(content)
     return gzip.decompress(content) if content.startswith(b"\x1f\x8b") else content
 
 

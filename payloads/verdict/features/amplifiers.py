@@ -30,6 +30,7 @@ def find_amp_faults(
     *,
     usual_noise_e: float,
     nominal_noise_e: Mapping[str, float] | None = None,
+    is_level_known: bool = True,
 ) -> AmpFaults:
     """Find the faulty amplifiers.
 
@@ -42,13 +43,15 @@ def find_amp_faults(
         Read noise of a typical amplifier [electron].
     nominal_noise_e
         Nominal read noise by amplifier name. An amplifier that is known to be noisy is compared with this value.
+    is_level_known
+        Whether a level near zero means that there is no signal.
     """
     names = [f"{detector} {name}" for detector, amps in detectors.items() for name in amps]
     if not names:
         return AmpFaults((), (), 0)
     values = [amp.get(metric) for amps in detectors.values() for amp in amps.values() for metric in METRICS]
     noise_e, level_e, n_jumps, jump_adu = np.array(values, dtype=np.float64).reshape(-1, len(METRICS)).T
-    dead = find_dead_amps(noise_e, level_e, usual_noise_e=usual_noise_e)
+    dead = find_dead_amps(noise_e, np.where(is_level_known, level_e, np.nan), usual_noise_e=usual_noise_e)
     expected_noise_e = np.maximum([(nominal_noise_e or {}).get(name, 0.0) for name in names], usual_noise_e)
     with np.errstate(invalid="ignore"):
         noisy = ~dead & (noise_e > NOISY_READ_NOISE_RATIO * expected_noise_e) & (noise_e > NOISY_READ_NOISE_E)

@@ -9,7 +9,7 @@ import numpy as np
 from payloads import quantiles
 from payloads.measured import as_finite_float
 from payloads.verdict.features.areas import MIN_USABLE_DEPTH
-from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
+from payloads.verdict.features.inputs import DetectorLike, finite_median, is_sky_level_known, read_column
 from payloads.verdict.features.models import Background, BackgroundStructure, Estimate, ExposureSetup
 from payloads.verdict.sky_model import predict_moon_ratio
 from rapid.definitions.camera.models import Camera
@@ -52,12 +52,13 @@ def measure_background(
     return Background(
         level_e=level,
         noise_e=as_finite_float(metrics.get("sky_noise_e_median")),
+        is_level_known=is_sky_level_known(rows),
         crowding=_measure_crowding(rows),
         dark_level_e=dark_sky_e_s * setup.exposure_time_s if dark_sky_e_s and setup.exposure_time_s else None,
         moon_ratio=moon_ratio,
         moon_altitude_deg=moon_altitude,
         sun_altitude_deg=sun_altitude,
-        gradient=_fit_gradient(rows, camera),
+        gradient=_fit_gradient(rows, camera) if is_sky_level_known(rows) else None,
         structure=_measure_structure(rows),
     )
 

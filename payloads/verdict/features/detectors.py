@@ -9,7 +9,7 @@ import numpy as np
 from payloads.isr.dead_amps import DEAD_NOISE_FRACTION
 from payloads.quality.area_grid import Array
 from payloads.verdict.features.amplifiers import find_amp_faults
-from payloads.verdict.features.inputs import DetectorLike, SummaryLike, finite_median, read_column
+from payloads.verdict.features.inputs import DetectorLike, SummaryLike, finite_median, is_sky_level_known, read_column
 from payloads.verdict.features.models import Electronics
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.skipped_detectors import expects_all_detectors
@@ -87,6 +87,7 @@ def measure_electronics(
             for amp in detector.amps
             if amp.read_noise > usual_noise_e
         },
+        is_level_known=is_sky_level_known(rows),
     )
     known = _list_known_faulty_amps(camera)
     dead, noisy, unstable = (

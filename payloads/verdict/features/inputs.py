@@ -71,6 +71,11 @@ def read_column(rows: Sequence[DetectorLike], metric: str) -> Array:
     return np.array([as_finite_float(row.metrics.get(metric)) for row in rows], dtype=np.float64)
 
 
+def is_sky_level_known(rows: Sequence[DetectorLike]) -> bool:
+    """Return whether the level of most CCDs is that of the sky, so that a CCD with a level near zero has a fault."""
+    return 2 * sum(bool(row.metrics.get("is_sky_level_unknown")) for row in rows) <= len(rows)
+
+
 def read_gain(rows: Sequence[DetectorLike], camera: Camera) -> float | None:
     """Return the median gain that was applied [electron/ADU], as `refer_gain_to_camera` gives it; None if unknown."""
     gains = [amp.get("gain_electron_per_adu") for row in rows for amp in row.amps.values()]

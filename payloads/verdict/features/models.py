@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from pydantic import BaseModel, ConfigDict, Field
 
+from payloads.gaussian import MIN_SKY_TO_NOISE
 from rapid.definitions.camera.purposes import Purpose
 from rapid.documents import DEFERS_BUILD
 
@@ -23,9 +24,6 @@ IDS_PER_EPOCH = 10**15
 
 DEFOCUSED_TYPES = frozenset({"focus", "cwfs"})
 """Image types that are out of focus on purpose: focus sweeps and curvature wavefront sensing."""
-
-MIN_SKY_TO_NOISE = 3.0
-"""Minimum background in units of a pixel's noise. Without an overscan, the bias level can drift by that much."""
 
 MAX_STARLIGHT_TO_SCATTER = 2.5
 """Maximum level of unresolved stars, relative to the scatter that they add. It grows with the width of the stars."""
@@ -155,6 +153,9 @@ class Sources(StoredRecord):
     outliers: tuple[str, ...] = Field(
         default=(), exclude_if=not_, description="The CCDs that alone show rings, trails, tails or double images."
     )
+    extended_fraction: float = Field(
+        default=0.0, exclude_if=not_, description="Fraction of the field in diffuse light."
+    )
     is_blank: bool = Field(default=False, description="Whether a long exposure shows no source and no target at all.")
     is_recognised: bool | None = Field(
         default=None, description="Whether the stars match the known ones; None if that could not be tested."
@@ -226,6 +227,9 @@ class Background(StoredRecord):
 
     level_e: float = Field(description="Median level per pixel. Without a bias it includes the bias level.")
     noise_e: float | None = None
+    is_level_known: bool = Field(
+        default=True, exclude_if=bool, description="False if another program has subtracted the sky, or nearly all."
+    )
     crowding: float | None = Field(
         default=None, exclude_if=not_, description="The variance relative to that from pixel to pixel, if it is larger."
     )
@@ -239,16 +243,21 @@ class Background(StoredRecord):
     @property
     def shows_sky(self) -> bool:
         """Whether the level is high enough that its relative changes are those of the sky, and not of the bias."""
-        return self.level_e > MIN_SKY_TO_NOISE * max(self.noise_e or 0.0, 1.0)
+        return self.is_level_known and self.level_e > MIN_SKY_TO_NOISE * max(self.noise_e or 0.0, 1.0)
+
+    @property
+    def sky_e(self) -> float:
+        """The level, or if that is unknown the most that the noise allows."""
+        return self.level_e if self.is_level_known else (self.noise_e or 0.0) ** 2
 
     @property
     def level_without_stars_e(self) -> float:
         """The level without that part of its excess over the predicted sky which unresolved stars can give."""
         if not (self.crowding and self.noise_e and self.dark_level_e):
-            return self.level_e
+            return self.sky_e
         starlight_e = MAX_STARLIGHT_TO_SCATTER * self.noise_e * math.sqrt(1.0 - 1.0 / self.crowding)
         predicted_e = self.dark_level_e * (self.moon_ratio or 1.0)
-        return min(self.level_e, max(self.level_e - starlight_e, predicted_e))
+        return min(self.sky_e, max(self.sky_e - starlight_e, predicted_e))
 
     @property
     def includes_offset(self) -> bool:
@@ -362,6 +371,9 @@ class ExposureSetup(StoredRecord):
     gain: float | None = Field(default=None, description="Median gain that was applied [electron/ADU].")
     is_gain_of_camera: bool = Field(
         default=False, description="Whether the gain refers to all CCDs. In old records, it is of the processed ones."
+    )
+    assumed_scale: float | None = Field(
+        default=None, exclude_if=not_, description="Factor from the file's values to counts."
     )
     has_pixel_scale: bool = Field(default=True, description="If false, all sizes in arcsec are really in pixels.")
     field_arcsec: float = Field(description="The shorter side of the field.")

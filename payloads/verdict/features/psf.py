@@ -133,6 +133,7 @@ def measure_sources(
         displaced_fraction=median("displaced_flux_fraction") or 0.0,
         displaced_distance_arcsec=median("displaced_flux_distance_arcsec"),
         arcs=measure_arcs(rows, camera),
+        extended_fraction=round(median("extended_fraction") or 0.0, 2),
         is_blank=all(row.metrics.get("is_blank") for row in rows),
         pointing_offset_arcsec=finite_median(offsets),
     )

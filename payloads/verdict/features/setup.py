@@ -63,6 +63,7 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         unbinned_pixel_arcsec=unbinned_pixel_arcsec,
         gain=read_gain(rows, camera),
         is_gain_of_camera=True,
+        assumed_scale=as_finite_float(summary.metrics.get("assumed_scale_median")),
         has_pixel_scale=camera.has_pixel_scale,
         field_arcsec=min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm,
         has_hexapod=camera.has_hexapod,

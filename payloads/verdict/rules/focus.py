@@ -111,12 +111,10 @@ def _find_new_defocus(signals: Signals) -> Finding | None:
 def _find_wrong_position(signals: Signals, rings: Finding | None) -> Finding | None:
     """Find wide stars while the focuser is away from a better position, which the night's exposures have shown."""
     advice, unit = signals.focus.advice, signals.focus.unit
-    if (
-        not advice
-        or advice.action is not FocusAction.MOVE
-        or advice.position is None
-        or advice.current_position is None
-    ):
+    if not advice or advice.position is None or advice.current_position is None:
+        return None
+    is_flatter = advice.is_unconfirmed and -signals.blur.flattening.sigma > signals.thresholds.significance
+    if advice.action is not FocusAction.MOVE and not is_flatter:
         return None
     expected = unit.format(advice.position, advice.error)
     values = {
@@ -128,6 +126,8 @@ def _find_wrong_position(signals: Signals, rings: Finding | None) -> Finding | N
     if rings is not None:
         return rings.as_variant("focuser_rings", evidence, **values)
     if (ratio := advice.growth) is None or not (advice.is_after_wrong_move or ratio >= MIN_WRONG_MOVE_GROWTH):
+        return None
+    if signals.focus.is_sharp_here_later(signals.blur.fwhm / ratio):
         return None
     variant = "focuser" if advice.is_after_wrong_move else "expected"
     finding = describe_blur(variant, 1.0 - 1.0 / ratio**2, make_evidence("FWHM relative to that in focus", ratio))

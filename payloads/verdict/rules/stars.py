@@ -1,10 +1,12 @@
 """The rules for stars that are missing, or that are not the known ones."""
 
 from payloads.verdict.causes import CauseKind
+from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO
 from payloads.verdict.features.models import RegionKind
 from payloads.verdict.models import Evidence
 from payloads.verdict.rules.finding import Finding, find_region, make_evidence, rule
-from payloads.verdict.signals import Signals
+from payloads.verdict.signals import BaselineQuantity, Signals
+from payloads.verdict.star_shapes import MIN_DISPLACED_FRACTION, has_flat_tops, has_trails, measure_displaced_fraction
 
 CLOSED_SKY_RATIO = 0.2
 """Background, relative to a dark sky, below which no sky light arrives."""
@@ -51,6 +53,23 @@ def find_flat(signals: Signals) -> Finding | None:
     is_smooth = not has_shapes and sources.n_sources <= MAX_FLAT_DETECTIONS * signals.features.electronics.n_results
     is_flat = is_bright and is_smooth and counts.has_enough_ccds and not counts.continues_series
     return _count_stars(signals, "flat", level=sky.level_e) if is_flat else None
+
+
+@rule(CauseKind.NO_STAR_FIELD)
+def find_other_scene(signals: Signals) -> Finding | None:
+    """Find misshapen sources that may be no stars, and for which the mount or the focus would otherwise be blamed."""
+    features, blur = signals.features, signals.blur
+    if features.sources is None or features.spectrum or signals.setup.is_defocused or signals.is_motion_declared:
+        return None
+
+    ellipticity = features.psf.ellipticity if features.psf else None
+    is_elongated = ellipticity is not None and ellipticity.value > BaselineQuantity.ELLIPTICITY.value.maximum
+    is_smeared = has_trails(features) or measure_displaced_fraction(features) >= MIN_DISPLACED_FRACTION
+    is_wide = has_flat_tops(features) or blur.is_extreme or blur.ratio > MAX_GOOD_FWHM_RATIO
+
+    # A single round source on an even sky is nearly always a star.
+    is_misshapen = is_elongated or is_smeared or (is_wide and signals.counts.has_scenery)
+    return _count_stars(signals, "other") if is_misshapen and not signals.counts.is_star_field else None
 
 
 @rule(CauseKind.COVER_CLOSED)

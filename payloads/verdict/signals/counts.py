@@ -5,6 +5,7 @@ from functools import cached_property
 
 import numpy as np
 
+from payloads.verdict.baselines import BaselineQuantity
 from payloads.verdict.estimators import (
     MIN_BASELINE_EXPOSURES,
     find_best_lasting,
@@ -15,7 +16,7 @@ from payloads.verdict.estimators import (
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Sources
 from payloads.verdict.peers import Night
 from payloads.verdict.signals.expected_background import predict_from_rows
-from payloads.verdict.star_shapes import has_rings
+from payloads.verdict.star_shapes import has_rings, has_trails
 from payloads.verdict.table import FEW_SOURCES, LOST_STAR_FRACTION, MIN_USUAL_STARS, Mask
 
 MIN_EXPECTED_STARS = 8
@@ -27,6 +28,8 @@ UNMATCHED_STAR_FRACTION = 0.5
 are found."""
 MIN_RESULT_FRACTION = 1 / 3
 """Minimum fraction of the CCDs that must have a result before missing stars count."""
+MIN_SCENERY_FRACTION = 1 / 3
+"""Fraction of the field in diffuse light from which the edges of clouds, trees or spectra can pass for a few stars."""
 MIN_DEEP_SKY_E = 30.0
 """Level of a dark sky above which an exposure is long enough to show stars in any field [electron]."""
 
@@ -67,6 +70,29 @@ class CountSignals:
         night = self._night
         is_repeated = night.peers.same_system & (night.table.is_recognised == 1)
         return night.features.may_show_only_hits and not is_repeated.any()
+
+    @property
+    def has_scenery(self) -> bool:
+        """Whether much of the field is covered by diffuse light."""
+        return self._sources.extended_fraction >= MIN_SCENERY_FRACTION
+
+    @cached_property
+    def is_star_field(self) -> bool:
+        """Whether its sources are known stars, or several of one shape, or are from a camera that has shown stars."""
+        night = self._night
+        table = night.table
+        features = night.features
+        if self._sources.is_recognised or has_rings(features) or self._sources.n_stars >= FEW_SOURCES:
+            return True
+
+        others = table.select(table.is_valid & (np.arange(len(table.records)) != night.index))
+        has_shown_stars = any(record.has_certain_stars for record in others)
+        has_shown_stars |= any(BaselineQuantity.LOG_FWHM.name in other.quantities for other in night.earlier_nights)
+        if has_trails(features):  # Lines that fill the slit of a spectrograph look the same.
+            return has_shown_stars or not (table.is_spectrum == 1).any()
+
+        have_one_shape = features.has_certain_stars or self._sources.displaced_fraction > 0
+        return not self.has_scenery and (have_one_shape or has_shown_stars)
 
     @cached_property
     def n_usual(self) -> float:

@@ -3,14 +3,15 @@
 from collections import Counter
 from collections.abc import Iterator, Sequence
 from datetime import UTC, datetime
+from itertools import product
 
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
-from payloads.verdict.baselines import BaselineQuantity, NightBaselines
+from payloads.verdict.baselines import N_RECENT_NIGHTS, BaselineQuantity, NightBaselines
 from payloads.verdict.estimators import find_quantile
 from payloads.verdict.features.models import Units
-from payloads.verdict.signals.usual import MIN_ESTABLISHED_NIGHTS, N_RECENT_NIGHTS
+from payloads.verdict.signals.usual import MIN_ESTABLISHED_NIGHTS
 
 N_THROUGHPUT_NIGHTS = 4
 """Number of recent nights among which the clearest sets the throughput. With more, a slow decline would look like cloud."""
@@ -39,6 +40,13 @@ def find_throughput_decline(nights: Sequence[NightBaselines]) -> tuple[float, da
 
     best_day_obs = list(levels)[medians.argmin() + N_DRIFT_NIGHTS // 2]
     return decline_mag, datetime.strptime(str(best_day_obs), "%Y%m%d").replace(tzinfo=UTC)
+
+
+def list_later_values(nights: Sequence[NightBaselines]) -> Iterator[object]:
+    """Yield all that hindsight can learn from later nights."""
+    for night, quantity in product(nights, BaselineQuantity):
+        if quantity.value.is_log_fwhm and (usual := night.quantities.get(quantity.name)):
+            yield night.configuration, night.units, usual.value, usual.scatter, usual.n
 
 
 def list_used_values(nights: Sequence[NightBaselines], configuration: tuple[str, str]) -> Iterator[object]:

@@ -49,8 +49,13 @@ def find_growth(value: float | Array, other: float | Array) -> Array:
 
 
 def predict_variance_at_level(night: Night) -> Array:
-    """Return the largest variance that the exposure's level explains, given the background of each row."""
+    """Return the largest variance that the exposure's level explains, given the background of each row.
+
+    It is NaN if that level is unknown, because any variance may then be that of the sky.
+    """
     table = night.table
+    if night.own(table.is_level_known) == 0:
+        return np.full_like(table.noise_e, math.nan)
     includes_bias = table.includes_offset == 1
 
     # A bias drifts during a night, so a level that includes one has risen at least as far as since the last exposures.
@@ -97,7 +102,7 @@ def predict_from_rows(night: Night) -> Prediction[Array]:
     sharper = find_growth(table.fwhm, night.own(table.fwhm))
     noisier = (longer * sharper) ** 2 * _allow_crowding(night)
     variance_at_level = noisier * predict_variance_at_level(night)
-    variance = np.minimum(noisier * brighter * table.noise_e**2, variance_at_level)
+    variance = np.fmin(noisier * brighter * table.noise_e**2, variance_at_level)
     return Prediction(level_e, variance, variance_at_level)
 
 

@@ -3,6 +3,7 @@
 import math
 from datetime import datetime, timedelta
 from functools import cached_property
+from itertools import takewhile
 
 import numpy as np
 
@@ -21,7 +22,7 @@ from payloads.verdict.estimators import (
 from payloads.verdict.focus_points import may_be_in_sweep, read_focus_points, read_focuser_unit
 from payloads.verdict.peers import Night
 from payloads.verdict.requirements import Requirement
-from payloads.verdict.star_shapes import is_out_of_focus
+from payloads.verdict.star_shapes import is_out_of_focus, read_star_size
 from payloads.verdict.table import Mask
 from rapid.definitions.exposure.target_names import normalise_target
 
@@ -122,6 +123,14 @@ class FocusSignals:
         if not has_focuser or not self._so_far.ends_with(features.exposure_id):
             return None
         return advise(self._so_far, learn_focus_model([self._so_far]), self.unit)
+
+    def is_sharp_here_later(self, sharp_fwhm: float) -> bool:
+        """Return whether a later exposure had sharp stars before the focuser moved on, which only hindsight can know."""
+        night = self._night
+        position_mm = night.features.setup.focus_position_mm
+        later = night.table.select(night.peers.comparable & ~night.peers.earlier)
+        unmoved = takewhile(lambda record: record.setup.focus_position_mm == position_mm, later)
+        return any((read_star_size(record) or math.inf) <= SHARP_RATIO * sharp_fwhm for record in unmoved)
 
     @property
     def is_as_sharp_as_sweep(self) -> bool:

@@ -142,7 +142,7 @@ class LightSignals:
             return max(0.0, widening * IMPORTED_WIDER_ERROR_MAG) if is_imported else 0.0
 
         noise_ratios = table.noise_e / own(table.noise_e) / np.sqrt(find_growth(table.sky_e, own(table.sky_e)))
-        rows = clear & self._night.peers.equal_length & (table.includes_offset == 0)
+        rows = clear & self._night.peers.equal_length & (table.includes_offset == 0) & (table.is_level_known == 1)
         noise_error = NOISIER_ERROR_MAG * math.log(find_median(noise_ratios[rows]))
         return max(0.0, -widening * SHARPER_ERROR_MAG, widening * WIDER_ERROR_MAG, noise_error)
 
@@ -230,7 +230,10 @@ class LightSignals:
 
         # The bias brings the ratio of the levels closer to 1, and the read noise that of the variances.
         level_ratio = np.nan_to_num(own(table.level_e) / table.sky_e, nan=1.0)
-        variance_ratio = np.where(table.includes_offset == 1, (own(table.noise_e) / table.noise_e) ** 2, math.nan)
+        is_level_unknown = table.is_level_known * own(table.is_level_known) == 0
+        level_ratio[is_level_unknown] = 1.0
+        needs_noise = (table.includes_offset == 1) | is_level_unknown
+        variance_ratio = np.where(needs_noise, (own(table.noise_e) / table.noise_e) ** 2, math.nan)
 
         from_moon = find_growth(table.moon_ratio, own(table.moon_ratio))
         from_airmass = np.sqrt(find_growth(table.airmass, own(table.airmass)))

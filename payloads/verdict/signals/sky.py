@@ -91,10 +91,10 @@ class SkySignals:
         # A flat leaves the level as it is, so an exposure whose stray light has made its flat unfit can be compared.
         same_calibs_except_flat = table.corrections_except_flat == night.own(table.corrections_except_flat)
         expected = predict_background(night, same_calibs_except_flat)
-        self.level_ratio = self.level_e / expected.level_e
+        variance = night.own(table.noise_e) ** 2
+        self.level_ratio = self.level_e / expected.level_e if sky.is_level_known else variance / expected.variance
 
         # Twilight adds to all of the variance except the read noise.
-        variance = night.own(table.noise_e) ** 2
         variance_at_night = min(variance, MAX_READ_NOISE_E**2 + variance / self.min_twilight_ratio)
         variance_from_level = min(variance, expected.variance_at_level)
         self.sky_factor = min(1.0, expected.variance / variance_from_level, variance_at_night / variance)
@@ -133,8 +133,11 @@ class SkySignals:
         peers = self._night.peers
         rows = peers.comparable & peers.same_calibs & peers.undimmed & peers.equal_length & (table.fwhm > 0)
         lower_quartile = find_quantile(table.level_e[rows], 0.25)
-        shows_sky = lower_quartile in table.sky_e[rows]
-        return self.level_e / lower_quartile if shows_sky else math.nan
+        if lower_quartile in table.sky_e[rows]:
+            return self.level_e / lower_quartile
+        if self._night.own(table.is_level_known) == 0:
+            return (self._night.own(table.noise_e) / find_quantile(table.noise_e[rows], 0.25)) ** 2
+        return math.nan
 
     @property
     def brightening(self) -> float:

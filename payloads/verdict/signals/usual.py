@@ -2,14 +2,21 @@
 
 import math
 import statistics
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from itertools import chain, islice
+from operator import attrgetter
 from typing import NamedTuple
 
 import numpy as np
 
-from payloads.verdict.baselines import BaselineQuantity, QuantitySpec, summarise_quantity
-from payloads.verdict.estimators import MAX_GOOD_FWHM_RATIO, MIN_BASELINE_EXPOSURES, Baseline, measure_scatter
+from payloads.verdict.baselines import N_RECENT_NIGHTS, BaselineQuantity, QuantitySpec, summarise_quantity
+from payloads.verdict.estimators import (
+    BAD_FWHM_RATIO,
+    MAX_GOOD_FWHM_RATIO,
+    MIN_BASELINE_EXPOSURES,
+    Baseline,
+    measure_scatter,
+)
 from payloads.verdict.peers import Night
 from payloads.verdict.requirements import Thresholds
 from rapid.definitions.camera.readout import Optics
@@ -18,8 +25,8 @@ PRIOR_DECAY = 2.0
 """Number of exposures over which the weight of the prior scatter falls by a factor of e."""
 SMALL_SAMPLE_INFLATION, SEEING_INFLATION = 4.0, 9.0
 """The scatter of n values is multiplied by 1 + inflation / (n + 2). The seeing needs more, because it varies slowly."""
-MAX_NIGHT_WEIGHT, N_RECENT_NIGHTS = 20, 10
-"""Maximum weight of an earlier night, in exposures, and the number of earlier nights that are used."""
+MAX_NIGHT_WEIGHT = 20
+"""Maximum weight of a night, in exposures."""
 MIN_ESTABLISHED_NIGHTS = 5
 """Number of earlier nights after which packaged limits and sky levels yield to the usual values."""
 
@@ -68,7 +75,8 @@ class UsualValues:
         is_valid = night.peers.tonight & night.table.is_valid
         valid_rows = {key: rows & is_valid for key, rows in night.table.rows_by_configuration.items()}
         self._rows_tonight = {key: rows for key, rows in valid_rows.items() if rows.any()}
-        self._configurations = {other.configuration for other in night.earlier_nights} | self._rows_tonight.keys()
+        other_nights = (*night.earlier_nights, *night.later_nights)
+        self._configurations = {other.configuration for other in other_nights} | self._rows_tonight.keys()
 
         # Cached bound methods would be a reference cycle, and leave each verdict's table to the garbage collector.
         self._tonight: dict[BaselineQuantity, Baseline | None] = {}
@@ -140,18 +148,18 @@ class UsualValues:
         return self._combined[quantity, selected]
 
     def _combine_selected(self, quantity: BaselineQuantity, selected: frozenset[tuple[str, str]]) -> Baseline | None:
-        """Return the weighted median over this night and the recent ones. No night counts more than `MAX_NIGHT_WEIGHT`."""
+        """Return the usual value over this night and the recent ones. Later nights count if they lower the FWHM."""
         nights = self._list_recent_baselines(quantity, selected)
-        weighted = []
-        for night in nights:
-            weighted += [night] * min(night.n, MAX_NIGHT_WEIGHT)
-        if not weighted:
-            return None
+        if not quantity.value.is_log_fwhm:
+            return _combine(nights)
 
-        values = [night.value for night in weighted]
-        within_nights = math.sqrt(statistics.fmean([night.scatter**2 for night in weighted]))
-        scatter = math.hypot(measure_scatter(np.array(values)), within_nights)
-        return Baseline(value=statistics.median_low(values), scatter=scatter, n=sum(night.n for night in nights))
+        later = [
+            baseline
+            for night in self._night.later_nights
+            if night.configuration in selected and (baseline := night.quantities.get(quantity.name))
+        ]
+        candidates = (_combine(_drop_blurred(group)) for group in ([nights, nights + later] if later else [nights]))
+        return min(filter(None, candidates), key=attrgetter("value"), default=None)
 
     def _list_recent_baselines(
         self, quantity: BaselineQuantity, selected: frozenset[tuple[str, str]]
@@ -167,6 +175,28 @@ class UsualValues:
         earlier = (night.quantities.get(quantity.name) for night in nights)
         newest_first = filter(None, chain([tonight], earlier))
         return list(islice(newest_first, N_RECENT_NIGHTS + 1))[::-1]
+
+
+def _combine(nights: Sequence[Baseline]) -> Baseline | None:
+    """Return the weighted median of some nights. None counts more than `MAX_NIGHT_WEIGHT`."""
+    weighted = []
+    for night in nights:
+        weighted += [night] * min(night.n, MAX_NIGHT_WEIGHT)
+    if not weighted:
+        return None
+
+    values = [night.value for night in weighted]
+    within_nights = math.sqrt(statistics.fmean([night.scatter**2 for night in weighted]))
+    scatter = math.hypot(measure_scatter(np.array(values)), within_nights)
+    return Baseline(value=statistics.median_low(values), scatter=scatter, n=sum(night.n for night in nights))
+
+
+def _drop_blurred(nights: Sequence[Baseline]) -> Sequence[Baseline]:
+    """Return the log FWHMs without those that are Bad beside the sharpest, while the nights are too few to outvote them."""
+    if len(nights) >= MIN_ESTABLISHED_NIGHTS:
+        return nights
+    sharpest = min((night.value for night in nights if night.n >= MIN_BASELINE_EXPOSURES), default=math.inf)
+    return [night for night in nights if night.value <= sharpest + math.log(BAD_FWHM_RATIO)]
 
 
 def inflate_scatter(scatter: float, n: int, inflation: float = SMALL_SAMPLE_INFLATION) -> float:

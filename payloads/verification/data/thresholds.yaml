@@ -178,6 +178,14 @@ thresholds:
     error: {high: 0.5}
     reason: "The value is the difference between the quartiles of the level across the sensor, beyond what dark current explains. The glow of an amplifier covers too little of the sensor to count."
     valid_from: 1990-01-01
+  - test: PATCH
+    kinds: [dark]
+    scope: detector
+    subjects: [exposure]
+    warn: {high: 0.75}
+    required: []
+    reason: "The value is the height of a patch of light, in units of the scatter of the pixels. It only warns, because some sensors always glow inside."
+    valid_from: 1990-01-01
   - test: HOT_PIXELS
     kinds: [dark]
     subjects: [exposure]

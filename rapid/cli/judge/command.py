@@ -172,7 +172,7 @@ def _judge_cameras(
     import asyncio
 
     from payloads.kernel import store
-    from rapid.cli.judge.notes import describe_missing_metadata, describe_unsolved
+    from rapid.cli.judge.notes import describe_missing_metadata, describe_pixel_guesses, describe_unsolved
     from rapid.system.standalone.judge import ResultCallbacks, judge_exposures
 
     for note in describe_missing_metadata(cameras):
@@ -192,6 +192,8 @@ def _judge_cameras(
             )
             output.finish_camera(camera_files.camera)
             judged.append((camera_files.camera, output.exposures[n_earlier:], data_folder))
+    for note in describe_pixel_guesses(output.exposures):
+        print_note(note)
     for note in describe_unsolved(cameras, output.exposures) if solves else ():
         print_note(note)
     return judged

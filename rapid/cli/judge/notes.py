@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
+from payloads.verdict.verdict import UnmeasuredCode, capitalise
 from rapid.base.text.plurals import pluralize
 from rapid.cli.judge.cameras import CameraFiles
 from rapid.system.standalone.exposures import FileExposure
@@ -34,6 +35,16 @@ def describe_missing_metadata(cameras: Sequence[CameraFiles]) -> Iterator[str]:
     yield from (f"{_name_files(affected)}: {guess}" for guess, affected in exposures_by_guess.items())
 
 
+def describe_pixel_guesses(judged: Sequence[JudgedExposure]) -> Iterator[str]:
+    """Yield one note for each guess about the values of the pixels, however many exposures needed it."""
+    exposures_by_guess: dict[str, list[JudgedExposure]] = {}
+    for exposure in judged:
+        for entry in exposure.verdict.not_measured:
+            if entry.code == UnmeasuredCode.PIXEL_VALUES:
+                exposures_by_guess.setdefault(entry.why, []).append(exposure)
+    yield from (f"{_name_files(affected)}: {capitalise(guess)}." for guess, affected in exposures_by_guess.items())
+
+
 def describe_unsolved(cameras: Sequence[CameraFiles], judged: Sequence[JudgedExposure]) -> Iterator[str]:
     """Yield a note on the sky exposures whose position is confirmed neither by their stars nor by a WCS in their header."""
     from payloads.astrometry.astrometry_net import MIN_STARS, SOLVER_PROGRAM, is_solver_installed
@@ -61,6 +72,6 @@ def describe_unsolved(cameras: Sequence[CameraFiles], judged: Sequence[JudgedExp
         yield f"{_name_files(unsolved)}: The pointing is not checked, because astrometry.net's {SOLVER_PROGRAM} is not on the PATH."
 
 
-def _name_files(exposures: Sequence[FileExposure]) -> str:
+def _name_files(exposures: Sequence[FileExposure | JudgedExposure]) -> str:
     others = f" and {pluralize(len(exposures) - 1, 'other exposure')}" if len(exposures) > 1 else ""
     return f"{exposures[0].files[0]}{others}"

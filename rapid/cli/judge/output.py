@@ -218,7 +218,7 @@ class TableOutput(GradeOutput):
         self._is_empty = not exposures
         has_sky = any(exposure.info.image_type.is_sky for camera in cameras for exposure in camera.exposures)
         self._hides_good_calibrations = has_sky and sky_only is None
-        self._last_problem: object = None
+        self._last_reason = ""
         if exposures:
             self._print_line("File", "Grade", ("FWHM", "Ellip.", "Transp."), "Reason")
 
@@ -236,6 +236,10 @@ class TableOutput(GradeOutput):
     def _print_line(
         self, file: str, grade: str, numbers: tuple[str, str, str], reason: str, *, cut: bool = False
     ) -> None:
+        is_repeated, self._last_reason = reason == self._last_reason, reason
+        if is_repeated:
+            reason = min(reason, "As above.", key=len)
+
         start = f"{file:{self._file_column_width}}  {grade:11} {numbers[0]:>7}  {numbers[1]:>6}  {numbers[2]:>7}  "
         width = shutil.get_terminal_size().columns if sys.stdout.isatty() else MAX_LINE_LENGTH
         room = max(min(width, MAX_LINE_LENGTH) - len(start), MIN_REASON_LENGTH)
@@ -263,11 +267,6 @@ class TableOutput(GradeOutput):
                 return
             needs_limit = not _is_explained_by_columns(verdict)
             reason = summarise_reason(verdict, with_numbers=needs_limit) or row["cause"]
-            titles = [cause.title for cause in verdict.causes_to_correct]
-            problem = titles if titles and not needs_limit and not verdict.is_in_sweep else reason
-            if problem == self._last_problem:
-                reason = min(reason, f"{titles[0]}, as above." if titles else "As above.", key=len)
-            self._last_problem = problem
             self._print_line(name, grade, numbers, reason, cut=not needs_limit)
 
 

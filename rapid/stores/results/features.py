@@ -18,7 +18,13 @@ import sqlalchemy as sa
 import structlog
 from pydantic import ValidationError
 
-from payloads.verdict.baselines import BaselineQuantity, ExposureHistory, NightBaselines, summarise_night
+from payloads.verdict.baselines import (
+    N_RECENT_NIGHTS,
+    BaselineQuantity,
+    ExposureHistory,
+    NightBaselines,
+    summarise_night,
+)
 from payloads.verdict.dark_sky import baselines_with_dark_sky, with_dark_sky
 from payloads.verdict.estimators import N_LASTING_EXPOSURES
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, IDS_PER_EPOCH, ExposureSetup, Features, Units
@@ -99,6 +105,12 @@ _OVERTAKEN_BASELINES = _select_baselines(
     sa.and_(_NIGHTS.day_obs > sa.bindparam("day_obs"), sa.bindparam("epoch") > _NIGHT_EPOCH)
 )
 """The nights that have a later date only because the camera's clock was set back since."""
+_LATER_BASELINES = (
+    sa.select(_NIGHTS.day_obs, cast_to_text(_NIGHTS.document))
+    .where(in_series(night_baselines), _NIGHTS.day_obs > sa.bindparam("day_obs"))
+    .order_by(_NIGHTS.day_obs, _NIGHTS.configuration)
+    .limit(N_RECENT_NIGHTS * MAX_OTHER_BASELINES)
+)
 
 
 def sample_night(n_others: int, n_earlier: int) -> list[int]:
@@ -288,9 +300,11 @@ class FeatureStore(SqlStore):
                 own = {"system": photometry.system, "exposure": summary.exposure, "epoch": features.clock_epoch}
                 parameters = SeriesKey.of(summary)._asdict() | own
                 same_field = self._list_first_kept(_CLEAREST_SO_FAR, parameters, MAX_SAME_FIELD_EXPOSURES)
+        configuration, epoch = features.setup.configuration, features.clock_epoch
         return ExposureHistory(
             tonight=self.tonight(summary, with_hindsight=with_hindsight),
-            nights=self.earlier_baselines(summary, features.setup.configuration, features.clock_epoch),
+            nights=self.earlier_baselines(summary, configuration, epoch),
+            later_nights=self.later_baselines(summary, configuration, epoch) if with_hindsight else [],
             same_field=self._read_ids(summary, same_field),
             # An observer's grade declares the defocus of a target for all later nights too.
             accepted=self.accepted(summary) if is_out_of_focus(features) else [],
@@ -388,14 +402,30 @@ class FeatureStore(SqlStore):
         self, summary: ExposureSummary, configuration: tuple[str, str], epoch: int
     ) -> list[NightBaselines]:
         """Return the baselines of many earlier nights in this configuration, and of the last few in others."""
+        queries = (_EARLIER_BASELINES, _OVERTAKEN_BASELINES) if epoch else (_EARLIER_BASELINES,)
+        return self._read_baselines(queries, summary, configuration, epoch)
+
+    def later_baselines(
+        self, summary: ExposureSummary, configuration: tuple[str, str], epoch: int
+    ) -> list[NightBaselines]:
+        """Return the baselines of as many later nights as the earlier ones fall short of `N_RECENT_NIGHTS`."""
+        earlier_days = {night.day_obs for night in self.earlier_baselines(summary, configuration, epoch)}
+        if len(earlier_days) >= N_RECENT_NIGHTS:
+            return []
+        nights = self._read_baselines((_LATER_BASELINES,), summary, configuration, epoch)
+        days = sorted({night.day_obs for night in nights} - earlier_days)[: N_RECENT_NIGHTS - len(earlier_days)]
+        return [night for night in nights if night.day_obs in days]
+
+    def _read_baselines(
+        self, queries: tuple[Any, ...], summary: ExposureSummary, configuration: tuple[str, str], epoch: int
+    ) -> list[NightBaselines]:
         parameters = SeriesKey.of(summary)._asdict() | {
             "day_obs": summary.day_obs,
             "configuration": configuration_key(configuration),
             "epoch": epoch,
         }
-        if (key := tuple(parameters.values())) in self._baselines:
+        if (key := (queries, *parameters.values())) in self._baselines:
             return self._baselines[key]
-        queries = (_EARLIER_BASELINES, _OVERTAKEN_BASELINES) if epoch else (_EARLIER_BASELINES,)
         nights, dark_skies = [], self._dark_skies.get(summary.camera, ())
         for day_obs, document in (row for query in queries for row in self._fetch(query, parameters)):
             try:

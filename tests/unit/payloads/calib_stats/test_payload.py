@@ -42,6 +42,25 @@ def test_without_overscan_the_zero_level_needs_a_bias(applied):
     assert frame.metrics["n_hot_px"] == 0
 
 
+ROWS, COLUMNS = np.mgrid[0 : 1 : SHAPE[0] * 1j, 0 : 1 : SHAPE[1] * 1j]
+
+
+@pytest.mark.parametrize(
+    ("light", "is_patch"),
+    [
+        (10.0 * (np.abs(ROWS - 0.5) < 0.2) * (COLUMNS > 0.3), True),
+        (10.0 * (np.hypot(ROWS - 0.3, COLUMNS - 0.6) < 0.15), True),
+        (0.0, False),
+        (300.0 * np.exp(-np.hypot(ROWS, COLUMNS) / 0.15), False),
+        (50.0 * ROWS - 80.0 * (COLUMNS - 0.5) ** 2, False),
+    ],
+    ids=["the image of a slit", "a spot", "nothing", "the glow of an amplifier", "a warm middle"],
+)
+def test_only_a_patch_within_a_dark_counts_as_light(light, is_patch):
+    frame = run_statistics(make_noise_image(2.0, 5.0) + light, ImageType.DARK, exposure_time_s=60.0)
+    assert (frame.metrics["lit_patch_sigma"] > 0.75) == is_patch
+
+
 def test_a_bias_mean_is_within_its_standard_error():
     frame = run_statistics(make_noise_image(0.0, 5.0), ImageType.BIAS)
     assert len(frame.amps) == len(CCD.amps)

@@ -95,7 +95,7 @@ def test_sweeps_are_not_taken_for_temperature_compensation_around_each_other(off
 
 
 def test_an_exposure_after_a_sweep_is_an_ordinary_one():
-    telescope = Telescope().sweep().expose(BEST + 250)
+    telescope = Telescope().sweep().expose(BEST + 250, BEST + 250)
     assert telescope.list_sweeps() == [(0, 7)]
     verdict = judge_last(telescope.records)
     assert (verdict.main_cause, verdict.is_in_sweep) == ("focus", False)
@@ -166,8 +166,32 @@ def test_the_reported_error_covers_the_truth_even_if_the_seeing_scatters_more_th
 def test_a_wrong_move_is_blamed_for_as_long_as_it_lasts():
     telescope = Telescope().expose(*[BEST] * 4, *[BEST + 120] * 14, BEST)
     verdicts = list(judge_records(telescope.records))
-    assert {verdict.advice for verdict in verdicts[4:-1]} == {"Return the focuser to 5000 steps."}
+    assert "focuser" not in verdicts[4].text
+    assert {verdict.advice for verdict in verdicts[5:-1]} == {"Return the focuser to 5000 steps."}
     assert (verdicts[-1].advice, telescope.advise().action) == ("", "stay")
+
+
+def test_one_wide_exposure_after_a_move_needs_the_shape_of_defocus():
+    telescope = Telescope().expose(*[BEST] * 4, BEST + 150)
+    assert telescope.advise().action == "stay"
+
+    wide = telescope.records[-1]
+    flat = wide.psf.model_copy(update={"kurtosis": wide.psf.kurtosis.model_copy(update={"value": 1.85})})
+    telescope.records[-1] = wide.model_copy(update={"psf": flat})
+    assert telescope.advise().action == "move"
+    assert judge_last(telescope.records).advice == "Return the focuser to 5000 steps."
+
+
+def test_a_sharp_exposure_at_the_same_position_withdraws_the_blame():
+    telescope = Telescope().expose(*[BEST] * 4)
+    telescope.seeing = 2 * SEEING
+    telescope.expose(BEST + 10, BEST + 10)
+    telescope.seeing = SEEING
+    telescope.expose(BEST + 10)
+
+    live, revised = (list(judge_records(telescope.records, with_hindsight=flag)) for flag in (False, True))
+    assert [verdict.main_cause for verdict in live[4:]] == ["blur", "focus", None]
+    assert [verdict.main_cause for verdict in revised[4:]] == ["blur", "blur", None]
 
 
 def test_a_wrong_move_is_found_during_temperature_compensation():

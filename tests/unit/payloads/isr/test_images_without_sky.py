@@ -9,6 +9,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import BAD
 from payloads.plugin import CalibPlane
 from rapid.cli import app
+from rapid.definitions.exposure.reader import read_info
 from tests.unit.payloads.raw.amp_raws import make_raw_frame
 
 HEADER = {"INSTRUME": "Small", "IMAGETYP": "LIGHT", "EXPTIME": 30.0, "DATE-OBS": "2026-11-21T03:00:00", "EGAIN": 1.0}
@@ -23,11 +24,12 @@ def run_isr(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("RAPID_CAMERA_PATH", str(tmp_path))
 
-    def run(pixels, calibs=None):
+    def run(pixels, calibs=None, **cards):
         path = tmp_path / "image.fits"
-        fits.writeto(path, pixels, fits.Header(HEADER))
+        fits.writeto(path, pixels, fits.Header(HEADER | cards))
         assert CliRunner().invoke(app, ["camera", "new", "--name", "Small", str(path)]).exit_code == 0
         frame = make_raw_frame(path.read_bytes(), camera="Small", detector_id=0, calibs=calibs)
+        frame.info, frame.header = read_info(path.read_bytes(), uri=str(path), camera=frame.camera)[0], HEADER | cards
         Isr(IsrConfig()).run(frame)
         return frame
 
@@ -50,6 +52,33 @@ def test_after_a_subtraction_no_pixel_is_masked_and_the_variance_is_right(run_is
 def test_an_unlit_region_is_masked_only_if_it_follows_the_readout(run_isr, is_lit, is_masked):
     frame = run_isr(np.random.default_rng(2).poisson(900.0 * is_lit).astype(np.uint16))
     assert np.mean(frame.mask[~is_lit] & BAD != 0) == pytest.approx(float(is_masked), abs=0.01)
+
+
+@pytest.mark.parametrize(("noise", "galaxy"), [(1.5, 0.0), (21.0, 0.0), (21.0, 200.0)])
+def test_a_faint_sky_above_a_pedestal_is_no_missing_data(run_isr, noise, galaxy):
+    light = galaxy * np.exp(-np.hypot(X - 400, Y - 300) / 100)
+    pixels = np.random.default_rng(4).normal(101.0 + light, noise).round().astype(np.uint16)
+    frame = run_isr(pixels, CALSTAT="D", PEDESTAL=-100, RDNOISE=1.0)
+    assert np.mean(frame.mask & BAD != 0) < 0.01
+    assert frame.metrics["is_sky_level_unknown"]
+
+
+def test_rows_without_noise_are_missing_even_if_the_sky_was_subtracted(run_isr):
+    frame = run_isr(np.where(Y < 400, np.random.default_rng(5).normal(0.0, 20.0, SHAPE), 0.0).astype(np.float32))
+    assert (frame.mask[400:] & BAD).all()
+    assert not (frame.mask[:380] & BAD).any()
+
+
+@pytest.mark.parametrize("dtype", [np.float32, np.float64])
+@pytest.mark.parametrize(("scale", "cards"), [(1, {}), (65535, {}), (30, {"BUNIT": "ADU/s"})])
+def test_fractions_and_rates_become_counts(run_isr, dtype, scale, cards):
+    counts = np.random.default_rng(6).normal(900.0, 30.0, SHAPE)
+    counts[300, 400] = 80_000.0  # A flat has raised a saturated pixel.
+    counts[0, 0] = np.nan
+    frame = run_isr((counts / scale).astype(dtype), **cards)
+    assert np.median(frame.image) == pytest.approx(900.0, abs=1.0)
+    assert frame.metrics.get("assumed_scale", 1) == scale
+    assert "is_sky_level_unknown" not in frame.metrics
 
 
 @pytest.mark.parametrize("drift_adu", [-40.0, 0.0])

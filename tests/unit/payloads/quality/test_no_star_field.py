@@ -150,3 +150,14 @@ def test_the_preview_rules_out_intact_images_and_no_seam_that_the_search_finds(a
 )
 def test_other_steps_are_no_seam(light):
     assert find_seam(expose(STARS + light)) is None
+
+
+@pytest.mark.parametrize("length_px", [60, 300])
+@pytest.mark.parametrize(("scatter_px", "are_trails"), [(0, False), (200, True)], ids=["an arc", "stars"])
+def test_lines_that_begin_and_end_together_are_no_trails(camera, length_px, scatter_px, are_trails):
+    starts = 40 + scatter_px * np.array([0.0, 0.9, 0.3, 1.0, 0.6, 0.1])
+    lines = (draw_line((70 + 85 * n, y), (73 + 85 * n, y + length_px), 900, 2.0) for n, y in enumerate(starts))
+    frame = make_frame(expose(sum(lines)).astype(np.float32))
+    frame.camera, frame.detector = camera, camera.detectors[0]
+    ImageQuality(QualityConfig(use_astrometry_net=False, mode="photo")).run(frame)
+    assert bool(frame.metrics["trail_fraction"]) == are_trails

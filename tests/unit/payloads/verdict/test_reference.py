@@ -148,13 +148,13 @@ def test_faults_are_found_with_one_ccd_from_the_second_exposure_on(results, expo
 @pytest.mark.parametrize(("focus_mm", "kind"), [(1.0, "blur"), (1.6, "focus")])
 def test_wider_stars_are_blamed_on_the_focuser_only_if_it_has_moved(results, focus_mm, kind):
     camera = CAMERA.model_copy(update={"name": "Backyard"})
-    (first, before), (second, result) = (
-        make_summary_and_result(1, focus_z_mm=1.0),
-        make_summary_and_result(2, focus_z_mm=focus_mm),
-    )
-    second.metrics["psf_fwhm_arcsec_median"] = 1.6
-    judge_summary(first, results, found=[before], camera=camera)
-    assert judge_summary(second, results, found=[result], camera=camera).main_cause == kind
+    causes = []
+    for number, position_mm in enumerate((1.0, focus_mm, focus_mm), start=1):
+        summary, result = make_summary_and_result(number, focus_z_mm=position_mm)
+        if number > 1:
+            summary.metrics["psf_fwhm_arcsec_median"] = 1.5 + 0.05 * number
+        causes.append(judge_summary(summary, results, found=[result], camera=camera).main_cause)
+    assert causes == [None, "blur", kind]
 
 
 def summarise_newest_first(exposures, results, products):

@@ -165,8 +165,8 @@ def test_very_wide_stars_that_keep_growing_do_not_become_good():
 
 
 def test_one_unconfirmed_source_is_no_evidence_of_a_tracking_error():
-    assert judge_last([make_single_source(0, ellipticity=0.5)]).judgement.value == "good"
-    verdict = judge_last([make_single_source(0, ellipticity=0.7)])
+    other_field = make_features(0, setup={"ra_deg": 120.0})
+    verdict = judge_last([other_field, make_single_source(1, ellipticity=0.7)])
     assert verdict.reason.startswith("Elongated source: axis ratio 2.38. With so few sources")
     assert not verdict.advice
     assert not judge_last([make_single_source(index, ellipticity=0.7) for index in range(4)]).advice
