@@ -2,7 +2,7 @@
 
 import re
 import statistics
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable
 from typing import Any
 
 from payloads.measured import find_metric
@@ -10,7 +10,7 @@ from payloads.verdict.features.models import Features
 from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.metrics import split_metric_name
-from rapid.stores.results.models import DetectorResult, ExposureSummary
+from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
 STATISTICS: dict[str, Callable[[list[float]], float]] = {
@@ -38,9 +38,7 @@ def collect_metrics(summary: ExposureSummary, names: Iterable[str], results: Res
         return metrics
 
     for source in (summary, *results.summaries_of_other_pipelines(summary)):
-        finished = source.finished
-        rows = [row for row in results.results_of(source) if row.detector in finished]
-        metrics = _compute_statistics(missing, rows) | source.metrics | metrics
+        metrics = _compute_statistics(missing, source, results) | source.metrics | metrics
     return metrics
 
 
@@ -63,14 +61,15 @@ def convert_units(metrics: dict[str, Any], factors: tuple[float, float] | None) 
     }
 
 
-def _compute_statistics(names: Iterable[str], rows: Sequence[DetectorResult]) -> dict[str, float]:
+def _compute_statistics(names: Iterable[str], summary: ExposureSummary, results: ResultsStore) -> dict[str, float]:
     """Return those of some statistics for which the detectors have values. A boolean counts as 0 or 1."""
-    computed = {}
+    computed, finished = {}, summary.finished
     for name in names:
         metric, statistic = split_metric_name(name)
         if statistic not in STATISTICS:
             metric, statistic = name, "median"
-        values = [value for row in rows if isinstance(value := row.metrics.get(metric), int | float)]
+        by_detector = results.read_metric(summary, metric)
+        values = [value for detector in finished if isinstance(value := by_detector.get(detector), int | float)]
         if values:
             computed[name] = float(STATISTICS[statistic](values))
     return computed

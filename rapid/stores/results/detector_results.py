@@ -147,6 +147,11 @@ class DetectorResultStore(SqlStore):
         """Return the detector results of a summary's batch."""
         return self._read_batch(identify_batch(summary))
 
+    def read_metric(self, summary: ExposureSummary, metric: str) -> dict[int, Any]:
+        """Return one metric of a summary's batch by detector. The database extracts it, so no result is decoded."""
+        statement = _RESULTS_OF_BATCH.with_only_columns(_RESULT.detector, _RESULT.document["metrics", metric])
+        return dict(map(tuple, self._fetch(statement, identify_batch(summary))))
+
     def _read_batch(self, batch: dict[str, Any], detectors: Iterable[int] | None = None) -> list[DetectorResult]:
         statement = _RESULTS_OF_BATCH if detectors is None else _RESULTS_OF_BATCH.where(_RESULT.detector.in_(detectors))
         return self._decode_batch(batch, self._fetch(statement, batch))
