@@ -8,7 +8,7 @@ import warnings
 from collections.abc import Callable, Iterator, Sequence
 from itertools import product
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeAlias
 
 import numpy as np
 from astropy.io import fits
@@ -24,7 +24,7 @@ NEEDED_KEYS = ("DATE-OBS", "TIME-OBS", "UT", "EXPTIME", "EXPOSURE", "FILTER", "O
 USUAL_KEYS = (*NEEDED_KEYS, "IMAGETYP", "EGAIN", "GAIN", "RDNOISE", "AIRMASS", "XPIXSZ", "FOCALLEN", "RA", "DEC")
 UNCHANGED = "unchanged"
 
-Image = fits.PrimaryHDU | fits.HDUList
+Image: TypeAlias = fits.PrimaryHDU | fits.HDUList
 
 
 def _with_pixels(change: Callable[[np.ndarray], np.ndarray], **cards: object) -> Callable[[fits.PrimaryHDU], Image]:
@@ -32,7 +32,7 @@ def _with_pixels(change: Callable[[np.ndarray], np.ndarray], **cards: object) ->
 
 
 def _dim_sky(pixels: np.ndarray) -> np.ndarray:
-    return pixels - np.nanmedian(pixels) + 0.3 * np.nanmedian(np.abs(np.diff(pixels[::4])))
+    return pixels - float(np.nanmedian(pixels) - 0.3 * np.nanmedian(np.abs(np.diff(pixels[::4]))))
 
 
 def _strip_header(hdu: fits.PrimaryHDU) -> Image:

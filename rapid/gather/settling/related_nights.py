@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.verdict.signals.usual import N_RECENT_NIGHTS
+from payloads.verdict.baselines import N_RECENT_NIGHTS
 from rapid.stores.results.due import DueStore, NightKey
 from rapid.stores.results.feature_schema import SeriesKey
 from rapid.stores.results.features import FeatureStore, make_selector

@@ -11,12 +11,11 @@ from itertools import islice
 
 import sqlalchemy as sa
 
-from payloads.verdict.baselines import BaselineQuantity, ExposureHistory, summarise_night
+from payloads.verdict.baselines import N_RECENT_NIGHTS, BaselineQuantity, ExposureHistory, summarise_night
 from payloads.verdict.estimators import MIN_BASELINE_EXPOSURES
 from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, Features, Photometry
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.signals import Signals
-from payloads.verdict.signals.usual import N_RECENT_NIGHTS
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, make_exposure_id
 from rapid.errors import NotFoundError, RefusedError
 from rapid.stores.results.feature_schema import SeriesKey, exposure_features
