@@ -1,3 +1,12 @@
+allsky_lowell:
+  000.fits.bz2: cannot_tell
+  003.fits.bz2: cannot_tell
+  005.fits.bz2: good
+  007.fits.bz2: cannot_tell
+  008.fits.bz2: good, should not say streak
+  012.fits.bz2: cannot_tell
+  014.fits.bz2: cannot_tell
+  016.fits.bz2: good
 amateur_clipped_sky:
   Kocab.fits: good
 amateur_colour:
@@ -29,6 +38,18 @@ arcsat_stuck_airmass:
   XO1-b_z_20250602_060822.fits: bad
 auxtel_donut:
   1579925613-16Pup_intra-0-1.fits: bad
+c8_focus_run:
+  Target_LIGHT_7350_3s_BIN1_-15C_001_20190513_214817_006_W.FIT: bad
+  Target_LIGHT_7550_3s_BIN1_-15C_001_20190513_214349_658_W.FIT: bad
+  Target_LIGHT_7750_3s_BIN1_-15C_001_20190513_213926_557_W.FIT: bad
+  Target_LIGHT_7975_0s_BIN1_-15C_001_20190513_213154_311_W.FIT: good
+  Target_LIGHT_8000_0s_BIN1_-15C_001_20190513_213051_480_W.FIT: good
+  Target_LIGHT_8025_0s_BIN1_-15C_001_20190513_212930_475_W.FIT: good
+  Target_LIGHT_8025_0s_BIN1_-15C_001_20190513_213010_570_W.FIT: good
+  Target_LIGHT_8150_3s_BIN1_-15C_001_20190513_212452_279_W.FIT: usable
+  Target_LIGHT_8250_3s_BIN1_-15C_001_20190513_212242_426_W.FIT: bad
+  Target_LIGHT_8400_3s_BIN1_-15C_001_20190513_211922_898_W.FIT: bad
+  Target_LIGHT_8550_3s_BIN1_-15C_001_20190513_211510_449_W.FIT: bad
 clea_focus_drift:
   ELE_04.FTS: usable
 college_mars:
@@ -50,6 +71,45 @@ ctio_spectrum_zeroth_order:
   reduc_20170530_134_spectrum.fits: bad
 itelescope_no_stars:
   untracked.fits: usable
+kmtnet_ctio_cloud:
+  AST325-326-SN-20150928.1257.fits: bad
+  AST325-326-SN-20150928.1271.fits: good
+  AST325-326-SN-20150928.1417.fits: good
+  AST325-326-SN-20151006.1042.fits: bad
+  AST325-326-SN-20151006.1201.fits: bad
+  AST325-326-SN-20151006.1340.fits: bad
+  AST325-326-SN-20151006.2292.fits: good
+  AST325-326-SN-20151006.2451.fits: bad
+  AST325-326-SN-20151006.2604.fits: good
+  AST325-326-SN-20151006.2743.fits: good
+  AST325-326-SN-20151006.2882.fits: bad
+  AST325-326-SN-20151006.3153.fits: bad
+  as fractions: right
+  cut into CCDs: 'wrong: AST325-326-SN-20151006.2604.fits, AST325-326-SN-20151006.2743.fits'
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
+kmtnet_sso_seeing:
+  AST325-326-SN-20150922.5444.fits: bad
+  AST325-326-SN-20150922.6014.fits: bad
+  AST325-326-SN-20150924.5611.fits: good
+  AST325-326-SN-20150924.5806.fits: good
+  AST325-326-SN-20150924.7465.fits: bad
+  AST325-326-SN-20150930.5528.fits: good
+  AST325-326-SN-20150930.5694.fits: bad
+  AST325-326-SN-20150930.6514.fits: usable, should not say focus
+  AST325-326-SN-20150930.6694.fits: bad
+  AST325-326-SN-20150930.6875.fits: good
+  AST325-326-SN-20150930.7229.fits: good
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 lco_asteroid_trails:
   neoexchange_banzai_test_frame.fits.fz: good
 lco_dark_u_sky:

@@ -320,7 +320,7 @@ def test_an_override_renews_only_the_nights_that_depend_on_it(local):
     settle(local)
 
     after = DueStore(local.engine).read_revisions(CAMERA, "prompt")
-    assert [day_obs for day_obs in days if after[day_obs] == before[day_obs]] == [days[0], days[-1]]
+    assert [day_obs for day_obs in days if after[day_obs] == before[day_obs]] == [days[-1]]
     for day_obs in days:
         assert read_stored_hindsight(local, NightKey(CAMERA, "prompt", day_obs)) == judge_whole_night(
             local, CAMERA, day_obs
