@@ -229,7 +229,8 @@ def list_shedding_steps(state: ControlState, camera: Camera, phase: int) -> list
     """Return the shedding steps for an exposure as (pattern, science detectors), starting with the current pattern.
 
     Each step is intersected with the previous one, so that more shedding never adds a detector. Patterns that this
-    camera lacks, that remove no detector, or that remove all detectors are skipped.
+    camera lacks, that remove no detector, or that remove all detectors are skipped. The default ladder is made for
+    Rubin's cameras. On others, it goes on with every other detector, until only one is left.
     """
     science_ids = camera.science_ids
     named_patterns = state.patterns
@@ -242,6 +243,11 @@ def list_shedding_steps(state: ControlState, camera: Camera, phase: int) -> list
             continue
         if 0 < len(remaining) < len(steps[-1][1]):
             steps.append((pattern_text, remaining))
+
+    is_continued = state.shedding.ladder == SheddingPolicy().ladder and not camera.name.startswith("LSST")
+    while is_continued and len(steps[-1][1]) > 1:
+        half = sorted(steps[-1][1])[1::2]
+        steps.append((",".join(map(str, half)), frozenset(half)))
     return steps
 
 

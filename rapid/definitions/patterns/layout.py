@@ -159,16 +159,25 @@ def _to_grid_indices(values: Sequence[float], pitch: float) -> list[int]:
     return indices
 
 
-def _column_pitch(
-    points: Mapping[object, tuple[float, float]], rows: Sequence[Sequence[object]], width_mm: float
-) -> float:
-    """Return the median distance between columns; it is measured within rows if they are shifted against each other."""
+def _list_column_spacings(points: Mapping[object, tuple[float, float]], width_mm: float) -> list[float]:
     columns: list[float] = []
     for x in sorted(x for x, _ in points.values()):
         if not columns or x - columns[-1] > width_mm / 4:
             columns.append(x)
-    spacings = [b - a for a, b in pairwise(columns)]
-    if min(spacings, default=width_mm) < 0.9 * width_mm:  # rows shifted against each other
+    return [b - a for a, b in pairwise(columns)]
+
+
+def _are_shifted(points: Mapping[object, tuple[float, float]], width_mm: float) -> bool:
+    """Return whether the rows are shifted against each other, so that the columns overlap."""
+    return min(_list_column_spacings(points, width_mm), default=width_mm) < 0.9 * width_mm
+
+
+def _column_pitch(
+    points: Mapping[object, tuple[float, float]], rows: Sequence[Sequence[object]], width_mm: float
+) -> float:
+    """Return the median distance between columns; it is measured within rows if they are shifted against each other."""
+    spacings = _list_column_spacings(points, width_mm)
+    if _are_shifted(points, width_mm):
         spacings = [points[b][0] - points[a][0] for row in rows for a, b in pairwise(row)]
     return max(median(spacings or [width_mm]), 1e-6)
 
@@ -186,9 +195,15 @@ def make_grid(points: Mapping[object, tuple[float, float]], *, width_mm: float, 
     Notes
     -----
     Columns are counted within each row from the common left edge, so that patterns also alternate in rows that are
-    shifted against each other.
+    shifted against each other. Shifted columns are treated as the rows of the transposed points.
     """
     rows = _group_into_rows(points, height_mm)
+    transposed = {key: (y, x) for key, (x, y) in points.items()}
+    if _are_shifted(transposed, height_mm) and not _are_shifted(points, width_mm):
+        grid = make_grid(transposed, width_mm=height_mm, height_mm=width_mm)
+        swapped = {key: GridCell(c.column, c.row, c.column_offset, c.row_offset) for key, c in grid.cells.items()}
+        return Grid(swapped, grid.n_columns, grid.n_rows, grid.column_pitch_mm, grid.row_pitch_mm)
+
     row_y_mm = [median(points[key][1] for key in row) for row in rows]
     row_pitch = median([b - a for a, b in pairwise(row_y_mm)] or [height_mm])
     column_pitch = _column_pitch(points, rows, width_mm)
@@ -205,10 +220,11 @@ def make_grid(points: Mapping[object, tuple[float, float]], *, width_mm: float, 
         }
     n_rows = 1 + max(row for row, _ in indices.values())
     n_columns = 1 + max(column for _, column in indices.values())
-    cells: dict[object, GridCell] = {
-        key: GridCell(row, column, 2 * row - n_rows + 1, 2 * column - n_columns + 1)
-        for key, (row, column) in indices.items()
-    }
+    offsets = {key: 2 * column - n_columns + 1 for key, (_, column) in indices.items()}
+    if _are_shifted(points, width_mm):
+        middle_mm = (left + max(x for x, _ in points.values())) / 2
+        offsets = {key: round(2 * (x - middle_mm) / column_pitch) for key, (x, _) in points.items()}
+    cells = {key: GridCell(row, column, 2 * row - n_rows + 1, offsets[key]) for key, (row, column) in indices.items()}
     return Grid(cells, n_rows, n_columns, row_pitch, column_pitch)
 
 

@@ -94,14 +94,22 @@ def cross(layout: FocalPlaneLayout, width: int = 1) -> Cycle:
     return _single_phase_cycle(horizontal(layout, width)[0] | vertical(layout, width)[0])
 
 
+def _along_line(layout: FocalPlaneLayout, slope: int) -> Cycle:
+    """Return the detectors within half a pitch of a line through the middle, or else the nearest ones."""
+    offsets = {i: layout.offset_from_centre_mm(i) for i in layout.science}
+    distances = {i: round(abs(y - slope * x) / layout.pitch_mm, 6) for i, (x, y) in offsets.items()}
+    limit = max(0.5, min(distances.values()))
+    return _single_phase_cycle(i for i, distance in distances.items() if distance <= limit)
+
+
 def diagonal(layout: FocalPlaneLayout) -> Cycle:
     """Return the diagonal from the lower left to the upper right."""
-    return _single_phase_cycle(i for i in layout.science if layout.cell(i).row_offset == layout.cell(i).column_offset)
+    return _along_line(layout, 1)
 
 
 def diagonal2(layout: FocalPlaneLayout) -> Cycle:
     """Return the diagonal from the upper left to the lower right."""
-    return _single_phase_cycle(i for i in layout.science if layout.cell(i).row_offset == -layout.cell(i).column_offset)
+    return _along_line(layout, -1)
 
 
 def both_diagonals(layout: FocalPlaneLayout) -> Cycle:

@@ -1,11 +1,15 @@
 """Patterns are computed from detector positions, so they work for any camera."""
 
+from itertools import pairwise
+
 import pytest
 import yaml
 
+from rapid.board.control.models import ControlState
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import list_cameras, load_camera
 from rapid.definitions.patterns import PatternError, describe_patterns, list_patterns, parse_pattern
+from rapid.head.decide import list_shedding_steps
 
 ITL = """
   {pixel_mm: 0.01, amp: {data_width: 100, data_height: 400, serial_prescan: 3, serial_overscan: 12,
@@ -101,6 +105,53 @@ def test_middles_of_even_grids_are_two_wide(make_camera):
     assert select_detectors("cross(4)", camera) == set(range(16))
     # Sixteen rafts of one: the die is of rafts, the middle of an even grid is four of them.
     assert select_detectors("5-on-a-die", camera) == {5, 6, 9, 10, 0, 3, 12, 15}
+
+
+def make_staggered_positions(*, is_transposed):
+    """Return the layout of DECam, whose neighbouring columns are shifted by half a CCD."""
+    places = [
+        (4.2 * (column - 5.5), 4.2 * (row - (n - 1) / 2))
+        for column, n in enumerate((3, 4, 5, 6, 6, 7, 7, 6, 6, 5, 4, 3))
+        for row in range(n)
+    ]
+    return {f"CCD_{number}": place[::-1] if is_transposed else place for number, place in enumerate(places)}
+
+
+@pytest.mark.parametrize("is_transposed", [False, True])
+def test_the_patterns_of_a_staggered_mosaic_follow_the_positions(make_camera, is_transposed):
+    camera = make_camera(make_staggered_positions(is_transposed=is_transposed))
+
+    def list_positions(text):
+        return {
+            (round(camera.by_id[i].x_mm, 1), round(camera.by_id[i].y_mm, 1)) for i in select_detectors(text, camera)
+        }
+
+    assert max(abs(y) for _, y in list_positions("horizontal")) <= 2.1
+    assert max(abs(x) for x, _ in list_positions("vertical")) <= 2.1
+    assert max(abs(x - y) for x, y in list_positions("diagonal")) < 2.2
+    assert list_positions("minimal") == {(-x, -y) for x, y in list_positions("minimal")}
+    assert len(list_positions("minimal")) < 0.6 * 62
+
+
+@pytest.mark.parametrize(
+    "positions",
+    [
+        make_staggered_positions(is_transposed=False),
+        *(make_grid_positions(*shape) for shape in [(1, 2), (2, 2), (3, 4)]),
+    ],
+)
+def test_load_can_be_shed_down_to_one_ccd(make_camera, positions):
+    camera = make_camera(positions)
+    steps = list_shedding_steps(ControlState(), camera, 0)
+
+    assert all(later < earlier for (_, earlier), (_, later) in pairwise(steps))
+    assert select_detectors(steps[-1][0], camera) & steps[-2][1] == steps[-1][1]
+    assert len(steps[-1][1]) == 1
+
+
+def test_the_ladders_of_rubin_end_with_their_patterns():
+    for name, sizes in (("LSSTComCam", [9, 4]), ("LATISS", [1])):
+        assert [len(ids) for _, ids in list_shedding_steps(ControlState(), load_camera(name), 0)] == sizes
 
 
 def test_the_origin_of_the_focal_plane_does_not_count(make_camera):
