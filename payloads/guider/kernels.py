@@ -8,6 +8,7 @@ from numpy.typing import NDArray
 from payloads.quantiles import robust_scatter
 
 MAX_ITERATIONS = 60
+MAX_CANDIDATES = 8
 TOLERANCE_PX = 1e-4
 """The iteration stops when centroid and width change by less than this [px]."""
 APERTURE_SIGMA = 3.0
@@ -59,7 +60,7 @@ def subtract_column_bias(stamps: NDArray[np.float32]) -> NDArray[np.float32]:
 def find_star(
     stamps: NDArray[np.float32], *, threshold_sigma: float = 5.0, blur_px: float = 1.5
 ) -> tuple[float, float] | None:
-    """Return the position of the brightest star of a series; None if there is no significant one.
+    """Return the position of the brightest star of a series that the edge does not cut; None if there is none.
 
     Parameters
     ----------
@@ -70,19 +71,22 @@ def find_star(
     Notes
     -----
     The search uses the mean of the stamps, which also shows stars that are too faint in single ones. Cosmic rays are
-    removed first, by taking the pixelwise minimum of consecutive stamps.
+    removed first, by taking the pixelwise minimum of consecutive stamps, and hot pixels by a median filter.
     """
-    from scipy.ndimage import gaussian_filter  # imported late: every worker loads this module, but few process guiders
+    from scipy import ndimage  # imported late: every worker loads this module, but few process guiders
 
     without_cosmic_rays = stamps if len(stamps) < 3 else np.minimum(stamps[1:], stamps[:-1])
     mean = np.asarray(without_cosmic_rays.mean(axis=0), dtype=np.float32)
-    blurred = np.asarray(gaussian_filter(mean - float(np.median(mean)), blur_px), dtype=np.float32)
+    blurred = ndimage.gaussian_filter(ndimage.median_filter(mean - float(np.median(mean)), 3, mode="mirror"), blur_px)
     level, scatter = measure_background(blurred)
-    y, x = np.unravel_index(int(np.argmax(blurred)), blurred.shape)
-    peak = float(blurred[y, x]) - level
-    if peak <= 0 or peak < threshold_sigma * scatter or scatter == peak == 0:
-        return None
-    return float(x), float(y)
+    is_peak = (blurred == ndimage.maximum_filter(blurred, 5)) & (blurred > level + threshold_sigma * scatter)
+    peaks = np.argwhere(is_peak)[np.argsort(-blurred[is_peak])][:MAX_CANDIDATES]
+
+    some_stamps = [*stamps[:: max(len(stamps) // 4, 1)], mean]
+    for y, x in peaks.tolist():
+        if any(measure_star(stamp, (x, y)) for stamp in some_stamps):
+            return float(x), float(y)
+    return None
 
 
 def measure_star(
@@ -106,7 +110,7 @@ def measure_star(
     Returns
     -------
     star
-        None if there is no star: the moments do not converge, or move too far away.
+        None if there is no star: the moments do not converge, move too far away, or the edge cuts it.
 
     Notes
     -----
@@ -145,7 +149,8 @@ def measure_star(
     inside = (xs - x) ** 2 + (ys - y) ** 2 <= (APERTURE_SIGMA * sigma) ** 2
     flux = float(signal[inside].sum())
     noise = scatter * float(np.sqrt(inside.sum()))
-    if flux <= 0:
+    distance_to_edge = min(x, y, stamp.shape[1] - 1 - x, stamp.shape[0] - 1 - y)
+    if flux <= 0 or distance_to_edge < (APERTURE_SIGMA - 1.0) * sigma:
         return None
     return StarPosition(
         x, y, sigma, float(np.hypot(mxx - myy, 2.0 * mxy) / (mxx + myy)), flux, flux / noise if noise > 0 else np.inf

@@ -51,6 +51,19 @@ def make_star_path(drift_px_per_s: float = 0.0, jitter_px: float = 0.0, *, step_
     return np.asarray(x), np.full(N_STAMPS, 51.7)
 
 
+@pytest.mark.parametrize("rival", [(0.5, 20.0), (30.0, 98.0), (47.0, 80.0), "hot pixel"])
+def test_a_brighter_hot_pixel_or_cut_star_is_not_followed(rival):
+    x, y = make_star_path(0.1)
+    stamps = make_stamps(x, y, sigma_px=2.0)
+    if rival == "hot pixel":
+        stamps[:, 20, 30] += 60_000
+    else:
+        stamps += make_stamps(x - x[0] + rival[0], y - y[0] + rival[1], flux_adu=200_000.0, seed=4) - 1000
+
+    table = run_guider_trend(make_guider_raw(stamps), movie=False).tables["guider_star"]
+    np.testing.assert_allclose(table["x_px"], x, atol=0.15)
+
+
 def test_centroid_flux_and_fwhm_match_the_star():
     x, y = make_star_path(0.1)
     frame = run_guider_trend(make_guider_raw(make_stamps(x, y, sigma_px=2.1)))
