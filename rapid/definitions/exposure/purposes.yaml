@@ -22,13 +22,15 @@
 - {purpose: test, image_types: [dark], reasons: [TMACheckout]}
 - {purpose: calibration, image_types: [bias, dark, flat]}
 
-# The camera's own control system writes the type UNKNOWN. The types INDOME and CBP count as unknown too.
+# The camera's own control system writes the type UNKNOWN. The types INDOME, DFLAT and CBP count as unknown too.
 - {purpose: test, image_types: [unknown], cameras: [LSSTCam, LSSTComCam, LATISS]}
 
 # The optics are misaligned on purpose, or stray light is provoked.
 - purpose: test
   image_types: [acq, engtest]
   reasons: ["*sensitivity*", "*bending_modes*", "*comp*_off", "stray_light*", "brush_stroke*", "l2_pads*"]
+- {purpose: test, image_types: [acq, engtest], reasons: ["*quintuplet*"]}
+- {purpose: test, programs: [BLOCK-T717]}
 - {purpose: alignment, image_types: [acq], reasons: ["infocus*", "*alignment*"]}
 # After a filter change, the survey closes the loop with images of the type OBJECT.
 - {purpose: alignment, reasons: ["*_close_loop"]}

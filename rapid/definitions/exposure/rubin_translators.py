@@ -28,6 +28,8 @@ class RubinTranslator(Translator):
         """Return the image type, unless it is left over from an earlier exposure."""
         if is_science_with_stale_type(values, conflicts):
             return ImageType.SCIENCE
+        if (values.text(*self.image_type_keys) or "").upper() == "DFLAT":  # Here it is taken with the lights off.
+            return ImageType.UNKNOWN
         return self.image_type(values)
 
     def check_exposure_time(self, observation: Observation, conflicts: Conflicts) -> float | None:

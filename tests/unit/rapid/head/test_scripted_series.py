@@ -51,6 +51,7 @@ def list_builds(summaries, *, after_s):
         ("science", "too_GW_case_large_1_i3", "science"),
         ("acq", "INFOCUS_initial_alignment", "alignment"),
         ("acq", "INFOCUS_sensitivity_m2_b7", "test"),
+        ("acq", "INFOCUS_quintuplet_donut_size_independence_test", "test"),
         ("acq", "CBP_filter_scan", "test"),
         ("cwfs", "INTRA_sensitivity_m2_b7", "focus"),
         ("bias", "lsstcam-usdf-checkout", "calibration"),
