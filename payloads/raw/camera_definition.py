@@ -25,6 +25,7 @@ from payloads.raw.camera_layout import (
     read_illuminated_section,
 )
 from payloads.raw.camera_lines import GUESS_MARKER, format_value_line, to_flow_yaml
+from payloads.raw.camera_mosaic import find_mosaic
 from payloads.raw.camera_optics import format_optics_lines
 from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_image_type
 from payloads.raw.camera_site import format_site_lines
@@ -68,12 +69,15 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
         Whether the definition accepts only the telescope and the individual camera that the headers name.
     """
     name = name or make_camera_name(instrument)
-    files = choose_samples(files)[0]
+    mosaic = find_mosaic(files)
+    files = choose_samples(list(filter(mosaic.is_of_first_ccd, files)) if mosaic else files)[0]
     path, structure = files[0]
     values = HeaderValues(combine_headers(files))
     instrument_preset = find_instrument(instrument, values.text("TELESCOP") or "") or InstrumentPreset()
     layout = find_layout(
-        structure.images, default_data_section=read_illuminated_section(values, instrument_preset.lit_section)
+        mosaic.list_images() if mosaic else structure.images,
+        default_data_section=read_illuminated_section(values, instrument_preset.lit_section),
+        detector_key=mosaic.key if mosaic else None,
     )
     saturation_adu = instrument_preset.full_adu or estimate_saturation_adu([raw for _, raw in files])
     amp_rows = make_amp_table(layout, structure.primary, default_saturation_adu=saturation_adu)
@@ -119,6 +123,7 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
         f"aliases: {json.dumps([instrument] if instrument else [])}",
         f"code: {json.dumps(exposure_name_prefix)}  # prefix of the exposure names",
         *format_header_lines(files, values, header_preset, instrument_preset),
+        *([f"  detector: {mosaic.key}  # each CCD has its own file"] if mosaic else []),
         _readout_line(files, layout, values),
         *(format_rig_lines(values) if has_rig else []),
         *format_optics_lines(values, instrument_preset, pixel_um),
@@ -128,7 +133,7 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
         *format_site_lines(files, values, instrument_preset),
         f"filters: {json.dumps(filters)}",
         f"witness_detector: {layout.detectors[len(layout.detectors) // 2].number}",
-        *(["has_one_file: true"] if len(layout.detectors) > 1 else []),
+        *(["has_one_file: true"] if len(layout.detectors) > 1 and not mosaic else []),
         "ccd_types:",
     ]
     pixel_comment = "size of a pixel, as binned" + (
@@ -171,11 +176,20 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
             ),
         ]
     lines += [
-        "detectors:",
+        "detectors:" + _describe_doubt(layout, values),
         *_detector_lines(layout, (pixel_um or 5.0) / 1000.0),
         *(["amps:", *(f"  - {to_flow_yaml(row)}" for row in amp_rows)] if amp_rows else []),
     ]
     return "\n".join(lines) + "\n"
+
+
+def _describe_doubt(layout: InferredLayout, values: HeaderValues) -> str:
+    """Return the comment on the list of the detectors, if the headers leave it in doubt."""
+    if not layout.has_positions:
+        return f"  {GUESS_MARKER} position of each detector: the headers give none, so they are placed on a grid"
+    if len(layout.detectors) == 1 and values.integer("CCDNUM", "DET-ID", low=2):
+        return f"  {GUESS_MARKER} this may be one CCD of a mosaic: if so, name the files of all its CCDs"
+    return ""
 
 
 def format_rig_lines(values: HeaderValues) -> list[str]:
@@ -280,13 +294,9 @@ def _detector_lines(layout: InferredLayout, pixel_mm: float) -> list[str]:
     detectors = layout.detectors
     x_px, y_px = ([getattr(detector, axis) for detector in detectors] for axis in ("x_px", "y_px"))
     x0, y0 = (max(x_px) + min(x_px)) / 2, (max(y_px) + min(y_px)) / 2
-    has_positions = len(detectors) == 1 or len({(detector.x_px, detector.y_px) for detector in detectors}) == len(
-        detectors
-    )
-    guess_comment = "" if has_positions else f"  {GUESS_MARKER} position of each detector"
     return [
         f"  - {{id: {detector.number}, name: {detector.name}, physical_type: {detector.ccd_type_name}, "
         f"x_mm: {(detector.x_px - x0) * pixel_mm:.7g}, y_mm: {(detector.y_px - y0) * pixel_mm:.7g}"
-        f"{', n_quarter: 2' if detector.is_upside_down else ''}}}{guess_comment if detector is detectors[0] else ''}"
+        f"{f', n_quarter: {detector.n_quarter}' if detector.n_quarter else ''}}}"
         for detector in detectors
     ]

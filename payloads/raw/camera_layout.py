@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from payloads.raw.camera_mosaic import place_by_wcs
 from payloads.raw.segments import drop_auxiliary_images, image_shape
 from rapid.definitions.camera.sections import Section, parse_section
 from rapid.definitions.exposure.detector_files import DETECTOR_KEYS
@@ -59,7 +60,7 @@ class InferredDetector:
     x_px: float = 0.0
     y_px: float = 0.0
     ccd_type_name: str = "CCD"
-    is_upside_down: bool = False
+    n_quarter: int = 0
 
 
 @dataclass(frozen=True)
@@ -86,6 +87,7 @@ class InferredLayout:
 
     detectors: tuple[InferredDetector, ...]
     types: tuple[InferredCcdType, ...]
+    has_positions: bool = True
 
 
 def read_binning(values: HeaderValues) -> int:
@@ -117,12 +119,21 @@ def read_illuminated_section(values: HeaderValues, ccd_section: str | None) -> S
     return *convert_axis(0, "DETXBIN"), *convert_axis(2, "DETYBIN")
 
 
-def find_layout(images: Sequence[Hdu], *, default_data_section: Section | None = None) -> InferredLayout:
+def find_layout(
+    images: Sequence[Hdu], *, default_data_section: Section | None = None, detector_key: str | None = None
+) -> InferredLayout:
     """Return the layout of a raw's images. ``default_data_section`` is used if a single image has no DATASEC."""
     if default_data_section is not None and len(images) == 1 and "DATASEC" not in images[0].header:
         # The BIASSEC of such raws refers to the whole CCD, so in a window it would cover sky pixels.
         images = [images[0].with_keys({"DATASEC": _format_section(default_data_section), "BIASSEC": None})]
-    detectors = _find_detectors(images)
+    images = [image.with_keys(keys) if (keys := _translate_subaru_keys(image)) else image for image in images]
+    detectors = _find_detectors(images, [detector_key] if detector_key else DETECTOR_KEYS[:-1])
+    if not _have_positions(detectors) and (places := place_by_wcs([detector.images[0] for detector in detectors])):
+        detectors = tuple(
+            replace(detector, x_px=x_px, y_px=y_px, n_quarter=n_quarter)
+            for detector, (x_px, y_px, n_quarter) in zip(detectors, places, strict=True)
+        )
+
     types: list[InferredCcdType] = []
     type_names = []
     for detector in detectors:
@@ -132,7 +143,37 @@ def find_layout(images: Sequence[Hdu], *, default_data_section: Section | None =
             types.append(ccd_type)
         type_names.append((same_type or ccd_type).name)
     detectors = tuple(replace(item, ccd_type_name=name) for item, name in zip(detectors, type_names, strict=True))
-    return InferredLayout(detectors, tuple(types))
+    if _have_positions(detectors):
+        return InferredLayout(detectors, tuple(types))
+    return InferredLayout(_place_on_grid(detectors, types[0]), tuple(types), has_positions=False)
+
+
+def _translate_subaru_keys(image: Hdu) -> dict[str, Any]:
+    """Return the usual keys of the amplifiers for those of Subaru's cameras, which have a key for each limit."""
+    keys, header = {}, image.header
+    for amp in (amp for amp in "1234" if f"T_EFMN{amp}1" in header):
+        rows = f"{header.get(f'T_EFMN{amp}2')}:{header.get(f'T_EFMX{amp}2')}"
+        for key, part in (("DSEC", "EF"), ("BSEC", "OS")):
+            keys[key + amp] = f"[{header.get(f'T_{part}MN{amp}1')}:{header.get(f'T_{part}MX{amp}1')},{rows}]"
+        keys[f"GAIN{amp}"] = header.get(f"T_GAIN{amp}")
+    return keys
+
+
+def _have_positions(detectors: Sequence[InferredDetector]) -> bool:
+    return len({(detector.x_px, detector.y_px) for detector in detectors}) == len(detectors)
+
+
+def _place_on_grid(detectors: Sequence[InferredDetector], ccd_type: InferredCcdType) -> tuple[InferredDetector, ...]:
+    """Return the detectors in rows from the lower left, which form about a square."""
+    height, width = image_shape(detectors[0].images[0])
+    width *= len(detectors[0].images)
+    if len(sections := [amp.ccd_section for amp in ccd_type.amps if amp.ccd_section]) > 1:
+        width, height = (max(max(section[axis : axis + 2]) for section in sections) for axis in (0, 2))
+    n_columns = math.ceil(math.sqrt(len(detectors) * height / width))
+    return tuple(
+        replace(detector, x_px=index % n_columns * width, y_px=index // n_columns * height)
+        for index, detector in enumerate(detectors)
+    )
 
 
 def _infer_ccd_type(images: Sequence[Hdu], name: str) -> InferredCcdType:
@@ -155,9 +196,9 @@ def _infer_ccd_type(images: Sequence[Hdu], name: str) -> InferredCcdType:
     return InferredCcdType(name, tuple(amps), {"sections": sections}, guess_comments)
 
 
-def _find_detectors(images: Sequence[Hdu]) -> tuple[InferredDetector, ...]:
+def _find_detectors(images: Sequence[Hdu], keys: Sequence[str]) -> tuple[InferredDetector, ...]:
     """Group the images into detectors. They are the amps of one detector unless a header key tells them apart."""
-    for key in DETECTOR_KEYS[:-1]:
+    for key in keys:
         labels = [HeaderValues(image.header).text(key) for image in images]
         if len(images) > 1 and None not in labels and len(set(labels)) > 1:
             groups: dict[str, list[Hdu]] = {}
@@ -189,7 +230,7 @@ def _make_detector(number: int, label: str, images: list[Hdu]) -> InferredDetect
     is_upside_down = (
         len(ccd_sections) == 1 and ccd_sections[0][0] > ccd_sections[0][1] and ccd_sections[0][2] > ccd_sections[0][3]
     )
-    return InferredDetector(number, f"CCD_{slot}", tuple(images), x_px, y_px, is_upside_down=is_upside_down)
+    return InferredDetector(number, f"CCD_{slot}", tuple(images), x_px, y_px, n_quarter=2 * is_upside_down)
 
 
 def _find_amps(image: Hdu, number: int, name: str) -> tuple[list[InferredAmp], str | None]:

@@ -9,6 +9,18 @@
   longitude_deg: -70.8063
   elevation_m: 2215
 
+- name: Hyper Suprime-Cam
+  pixel_um: 15.0
+  pixel_arcsec: 0.168
+  f_ratio: 2.25
+  latitude_deg: 19.8255
+  longitude_deg: -155.4760
+  elevation_m: 4139
+  headers:
+    image_type: DATA-TYP
+    physical_filter: FILTER01
+    time: [UT-STR, UT]
+
 - name: GMOS-S
   pixel_um: 15.0
   pixel_arcsec: 0.0800

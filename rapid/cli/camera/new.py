@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from payloads.raw.camera_definition import format_rig_lines, infer_definition, make_camera_name
+from payloads.raw.camera_mosaic import find_mosaic, list_detector_keys
 from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_image_type
 from payloads.raw.known_instruments import find_instrument
 from payloads.raw.segments import image_shape
@@ -222,7 +223,10 @@ def _can_infer(raw: Path) -> bool:
 
 def sample_raws(paths: Sequence[Path], *, skipped: Iterable[Path] = ()) -> list[SampleRaw]:
     """Return samples of the main camera's raws among files and folders. Raise `NotFoundError` if none is readable."""
-    samples = _sample_headers(find_raws(paths, skipped=skipped))
+    raws = find_raws(paths, skipped=skipped)
+    samples = _sample_headers(raws[:: math.ceil(len(raws) / MAX_HEADERS_READ) or 1])
+    if len(raws) > MAX_HEADERS_READ and list_detector_keys(samples):  # No CCD of a mosaic must be missed.
+        samples = _sample_headers(raws)
     if not samples:
         advice = "A raw is a complete FITS or XISF file with an image"
         raise NotFoundError("readable", "raw", owner=", ".join(map(str, paths[:3])) or "the folder", advice=advice)
@@ -230,13 +234,13 @@ def sample_raws(paths: Sequence[Path], *, skipped: Iterable[Path] = ()) -> list[
 
 
 def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
-    """Sample the files evenly, and return the headers of those from the instrument that has collected the most light.
+    """Return the headers of the files from the instrument that has collected the most light.
 
     Calibrated copies are left out. These are the files whose headers have more indications of processing than that of the
     least processed sky exposure.
     """
     samples_by_instrument: dict[str | None, list[SampleRaw]] = {}
-    for path in raws[:: math.ceil(len(raws) / MAX_HEADERS_READ) or 1]:
+    for path in raws:
         with contextlib.suppress(RawError, OSError):
             structure = scan_headers(path)
             if structure.images:
@@ -302,7 +306,7 @@ def _list_guessed_lines(text: str) -> list[str]:
 
 
 def choose_raws(raws: Sequence[Path]) -> list[Path]:
-    """Return a few raws of each type and size, and one of each filter. The first has the camera's usual readout mode.
+    """Return a few raws of each type and size, and one of each filter and CCD. The first has the camera's usual readout mode.
 
     Raises
     ------
@@ -311,8 +315,9 @@ def choose_raws(raws: Sequence[Path]) -> list[Path]:
     """
     samples: list[SampleRaw] = []
     counts: Counter[Hashable] = Counter()
-    for path in raws:
-        structure = scan_headers(path)
+    files = [(path, scan_headers(path)) for path in raws]
+    mosaic = find_mosaic(files)
+    for path, structure in filter(mosaic.is_of_first_ccd, files) if mosaic else files:
         values = HeaderValues(merged_header(structure))
         instrument_type_shape = (
             values.text("INSTRUME"),
@@ -326,7 +331,8 @@ def choose_raws(raws: Sequence[Path]) -> list[Path]:
         ):
             samples.append((path, structure))
     usual_mode_samples, other_mode_paths = choose_samples(samples)
-    return [path for path, _ in usual_mode_samples] + other_mode_paths
+    of_each_ccd = [path for path, _ in mosaic.files.values()] if mosaic else []
+    return list(dict.fromkeys([path for path, _ in usual_mode_samples] + other_mode_paths + of_each_ccd))
 
 
 def explain_read_failure(camera: Path, raws: Sequence[Path]) -> str | None:
@@ -369,7 +375,9 @@ def write_new_camera(
     """
     if name and not re.fullmatch(CAMERA_NAME, name):
         raise RefusedError(f"--name {name!r}: use letters, digits, - and _, and start with a letter")
-    files = [(path, _scan_file(path)) for path in raws]
+    files = [(path, scan_headers(path)) for path in raws]
+    mosaic = find_mosaic(files)  # The pixels of one CCD suffice.
+    files = [raw if mosaic and not mosaic.is_of_first_ccd(raw) else (raw[0], _scan_file(raw[0])) for raw in files]
     instruments = {HeaderValues(merged_header(structure)).text("INSTRUME") or "" for _, structure in files}
     if len(instruments) > 1:
         raise WrongCameraError(f"raws of more than one camera: {', '.join(sorted(instruments))}")

@@ -75,7 +75,7 @@ class _HeaderWcs:
         self._amp = amp = min(detector.amps, key=lambda candidate: candidate.hdu)
         self._ctypes = [values.text(f"CTYPE{axis}") or "" for axis in (1, 2)]
         self._axis_order = -1 if self._ctypes[0].startswith("DEC") else 1
-        self._matrix = _matrix(values)
+        self._matrix = read_wcs_matrix(values)
         self._ra_deg, self._dec_deg = [values.number(f"CRVAL{axis}") or 0.0 for axis in (1, 2)][:: self._axis_order]
         section = amp.sections.data_section if amp.sections else parse_section(values.text("DATASEC"))
         if section is None or abs(section[1] - section[0]) + 1 != amp.data.width:
@@ -164,7 +164,7 @@ def angle_from_wcs(values: HeaderValues, detector: Detector, parity: int) -> flo
     first_axis = (values.text("CTYPE1") or "")[:3]
     if first_axis not in {"RA-", "DEC"}:
         return None
-    east, north = _matrix(values)[:: 1 if first_axis == "RA-" else -1]
+    east, north = read_wcs_matrix(values)[:: 1 if first_axis == "RA-" else -1]
     amp = min(detector.amps, key=lambda candidate: candidate.hdu)
     sign_x, sign_y = (-1 if is_flipped else 1 for is_flipped in (amp.flip_x, amp.flip_y))
     if (east[0] * north[1] - east[1] * north[0]) * sign_x * sign_y * parity <= 0:
@@ -173,7 +173,7 @@ def angle_from_wcs(values: HeaderValues, detector: Detector, parity: int) -> flo
     return round(angle + 90 * parity * detector.n_quarter, 6) % 360
 
 
-def _matrix(values: HeaderValues) -> list[list[float]]:
+def read_wcs_matrix(values: HeaderValues) -> list[list[float]]:
     """Return the matrix from pixels to the sky, from the keys CD, or PC with CDELT, or CDELT with CROTA2."""
     axes = (1, 2)
     cd, pc = (
