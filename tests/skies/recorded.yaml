@@ -601,6 +601,91 @@ night_nickel_bias_wanders:
   d1048.fits: good
   d1074.fits: good
   d1083.fits: good
+night_orion_m13:
+  9_17_21_1F.fit: good
+  9_17_21_2F.fit: good
+  9_17_21_2deg1B.fit: good
+  9_17_21_2deg1D20.fit: good
+  9_17_21_2deg2B.fit: good
+  9_17_21_2deg2D20.fit: good
+  9_17_21_2deg3B.fit: good
+  9_17_21_2deg3D20.fit: good
+  9_17_21_2deg4B.fit: good
+  9_17_21_2deg4D20.fit: good
+  9_17_21_2deg5B.fit: good
+  9_17_21_2deg5D20.fit: good
+  9_17_21_2deg6B.fit: good
+  9_17_21_2deg6D20.fit: good
+  9_17_21_3F.fit: good
+  9_17_21_4F.fit: good
+  9_17_21_5F.fit: good
+  9_17_21_6F.fit: good
+  9_17_21_M1310L20.fit: good
+  9_17_21_M1311L20.fit: good
+  9_17_21_M1312L20.fit: good
+  9_17_21_M1313L20.fit: good
+  9_17_21_M1314L20.fit: good
+  9_17_21_M1315L20.fit: good
+  9_17_21_M1316L20.fit: good
+  9_17_21_M1317L20.fit: good
+  9_17_21_M1318L20.fit: good
+  9_17_21_M1319L20.fit: good
+  9_17_21_M131L20.fit: good
+  9_17_21_M1320L20.fit: good
+  9_17_21_M1321L20.fit: good
+  9_17_21_M1322L20.fit: good
+  9_17_21_M1323L20.fit: good
+  9_17_21_M1324L20.fit: good
+  9_17_21_M1325L20.fit: good
+  9_17_21_M1326L20.fit: good
+  9_17_21_M1327L20.fit: good
+  9_17_21_M1328L20.fit: good
+  9_17_21_M1329L20.fit: good
+  9_17_21_M132L20.fit: good
+  9_17_21_M1330L20.fit: good
+  9_17_21_M135L20.fit: good
+  9_17_21_M136L20.fit: good
+  9_17_21_M137L20.fit: good
+  9_17_21_M138L20.fit: good, wrong FWHM
+  9_17_21_M139L20.fit: good
+  9_17_21_NGC73312L60.fit: good
+  alerts: 0 too many
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
+night_siena_m31:
+  alerts: 0 too many
+  andromF1E5001.fits: good
+  andromF1E5003.fits: good
+  andromF2E5002.fits: good
+  andromF2E5003.fits: good
+  andromF2E5004.fits: good
+  andromF2E5005.fits: good
+  andromF2E5006.fits: good
+  andromF3E10-001.fits: bad
+  andromF3E10-002.fits: bad
+  andromF3E10-003.fits: bad
+  andromF3E10-004.fits: bad
+  andromF3E10-005.fits: bad
+  andromF3E10-006.fits: bad
+  andromF3E5001.fits: bad
+  andromF3E5002.fits: bad
+  andromF4E5002.fits: cannot_tell
+  andromF5E5001.fits: good
+  andromF5E5002.fits: good
+  andromF5E5003.fits: good
+  andromFilt3-5s.fits: good
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 night_xo1:
   43Bet_Com_z_20250602_033902.fits: good
   XO1-b_z_20250602_041008.fits: good
@@ -685,11 +770,41 @@ saao_three_stars:
   ccdproc_a8280271.fits: good
 sdss_survey:
   fpC-005754-r3-0280.fit.gz: good
+sheffield_m51:
+  M51_I_001.fit: good
+  M51_I_002.fit: good
+  M51_I_003.fit: good
+  M51_I_004.fit: good
+  M51_I_005.fit: good
+  M51_I_006.fit: good
+  as fractions: right
+  bias1.fit: good
+  bias2.fit: good
+  bias3.fit: good
+  cut into CCDs: right
+  dark1.fit: good
+  dark2.fit: good
+  dark3.fit: good
+  turned: right
+  twiflat_I1.fit: good
+  twiflat_I2.fit: good
+  twiflat_I3.fit: good
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 siena_vesta:
   vesta001.fits: good
   vestaV001.fits: bad
 snu_wrapped_cores:
   SNUO_STX16803-kw4-4-4-20190602-135247-R-60.0.fits: usable
+sprat_spectra:
+  v_e_20180810_12_1_0_0.fits.gz: cannot_tell
+  v_e_20180810_12_2_0_0.fits.gz: cannot_tell
+  v_e_20180810_12_3_0_0.fits.gz: cannot_tell
+  v_e_20180810_12_4_0_0.fits.gz: cannot_tell
+  v_e_20180810_12_5_0_0.fits.gz: cannot_tell
+  v_s_20180810_27_1_0_0.fits.gz: cannot_tell
 stl_lab_calibs:
   bias-Neg10-Vis.00000000.BIAS.FIT: good
   bias-Neg10-Vis.00000001.BIAS.FIT: good
@@ -776,6 +891,20 @@ stl_warm_bias:
   dark_series_0c_4m.00000001.DARK.FIT: good
   dark_series_0c_4m30s.00000001.DARK.FIT: good
   dark_series_0c_5m.00000002.DARK.FIT: good
+toronto_spectrograph:
+  Aldebaran-10s.fit: cannot_tell
+  Bias-0001.fit: good
+  Bias-0002.fit: good
+  Bias-0003.fit: good
+  Capella-10s.fit: cannot_tell
+  Dark-0001_10s.fit: good
+  Dark-0001_300s.fit: usable
+  Dark-0002_10s.fit: good
+  Dark-0002_300s.fit: usable
+  Dark-0003_10s.fit: good
+  Dark-0003_300s.fit: usable
+  Flat-1s_01.fit: cannot_tell
+  Neon-8s.fit: cannot_tell
 twomass_m17:
   aK_asky_990502s1430080.fits.gz: good
 vlt_infrared:
