@@ -58,7 +58,7 @@ def measure_lit_patch(dark: NDArray[np.float32]) -> float:
     [True, False]
     """
     levels = _measure_cells(dark)
-    if levels.size < N_CELLS**2 or not np.isfinite(levels).all():
+    if min(dark.shape) < 8 * N_CELLS or not np.isfinite(levels).all():  # Smaller cells show mostly noise.
         return 0.0
 
     y, x = np.mgrid[:N_CELLS, :N_CELLS].reshape(2, -1)

@@ -150,7 +150,8 @@ def find_layout(
 
 def _translate_subaru_keys(image: Hdu) -> dict[str, Any]:
     """Return the usual keys of the amplifiers for those of Subaru's cameras, which have a key for each limit."""
-    keys, header = {}, image.header
+    keys: dict[str, Any] = {}
+    header = image.header
     for amp in (amp for amp in "1234" if f"T_EFMN{amp}1" in header):
         rows = f"{header.get(f'T_EFMN{amp}2')}:{header.get(f'T_EFMX{amp}2')}"
         for key, part in (("DSEC", "EF"), ("BSEC", "OS")):
