@@ -112,6 +112,7 @@ def test_every_message_is_recorded_unless_its_cause_has_a_test_file():
     messages -= {message for message in messages if message[1].endswith(REPEATED_SUFFIX)}  # See test_recurrence.py.
     messages -= {("motion", "in_focus"), ("calibration", "electronics")}  # See test_recurrence.py.
     messages -= {("deliberate_defocus", "sweep_short")}  # See test_unfinished_sweep.py.
+    messages -= {("focus", "focuser")}  # See test_focuser.py.
     messages -= {tuple(name.split(".")) for name in SERIES}
     assert messages - {(cause["kind"], cause["variant"]) for cause in causes} == set()
 
