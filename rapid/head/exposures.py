@@ -24,7 +24,6 @@ from rapid.head.header_vote import HeaderVote
 from rapid.head.raw_update import RawKey, RawUpdate
 from rapid.outside.arrival.listing import find_detector_id
 from rapid.outside.arrival.models import RawHeader, RawVersion
-from rapid.outside.arrival.raw_relation import RawRelation
 from rapid.stores.exclusions.decide import ExcludedComponents
 from rapid.stores.results.raw_changes import format_raw_key
 from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion
@@ -36,6 +35,9 @@ MAX_EXPOSURES = 400
 MAX_EXPOSURES_WITH_HEADERS = 40
 """Maximum number of exposures whose raws are kept with their headers, at 10 kB per raw. The raws of older exposures
 have all been enqueued, and a raw that arrives for one of them later is enqueued by itself."""
+
+MAX_TWINS = 3
+"""Number of other exposures with the same pixels above which these are a test pattern, and identify no raw."""
 
 N_CACHED_RECORDS = 64
 """Number of exposures whose records are cached while the files of a folder are checked."""
@@ -106,8 +108,8 @@ class ArrivingExposure:
         update = RawUpdate(record)
         for raw_key, version in self.unrecorded_versions.items():
             raw = self.raws.get(raw_key)
-            if update.add(raw_key, version, raw.info.begin if raw else None) is RawRelation.REPLACEMENT:
-                self.retaken_detectors.add(raw_key[0])
+            update.add(raw_key, version, raw.info.begin if raw else None)
+        self.retaken_detectors |= update.retaken_detectors
 
         outdated = [raw_key for raw_key in self.uris if not update.record.is_current(format_raw_key(raw_key))]
         for raw_key in outdated:
@@ -156,6 +158,10 @@ class RecentExposures:
     def find(self, exposure_id: int) -> ArrivingExposure | None:
         """Return a recent exposure, or None."""
         return self._by_id.get(exposure_id)
+
+    def forget(self, exposure_id: int) -> None:
+        """Forget an exposure that has been withdrawn."""
+        self._by_id.pop(exposure_id, None)
 
     def all(self) -> list[ArrivingExposure]:
         """Return all recent exposures."""
@@ -251,19 +257,27 @@ class EnqueuedRawsStore:
     async def read(self, exposure: ArrivingExposure) -> EnqueuedRaws:
         """Return the record of an exposure."""
         if exposure.enqueued_record is None:
-            read = self._raw_contents_store.get
+            read = self._raw_contents_store.get_with_uris
             exposure.enqueued_record = await asyncio.to_thread(read, self._camera.name, exposure.exposure_id)
         return exposure.enqueued_record
 
     async def write(self, exposure: ArrivingExposure, update: RawUpdate) -> None:
         """Store the record of an exposure. That comes before its jobs, which look their raws up in it."""
         if update.record != exposure.enqueued_record:
-            await asyncio.to_thread(self._put, exposure.exposure_id, update)
+            await asyncio.to_thread(self.put, exposure.exposure_id, update)
         exposure.enqueued_record = update.record
 
-    def _put(self, exposure_id: int, update: RawUpdate) -> None:
+    def list_twins(self, exposure_id: int, pixel_digest: str) -> dict[int, EnqueuedRaws]:
+        """Return the records of the other exposures with the pixels of one, by id. Blocks on the database."""
+        store, name = self._raw_contents_store, self._camera.name
+        twins = set(store.find_by_pixels(name, pixel_digest)) - {exposure_id}
+        return {twin: store.get_with_uris(name, twin) for twin in twins} if len(twins) <= MAX_TWINS else {}
+
+    def put(self, exposure_id: int, update: RawUpdate, *, successor: int | None = None) -> None:
+        """Store the record of an exposure, as `EnqueuedRawStore.put` does. Blocks on the database."""
+        withdrawn = update.withdrawn_detectors
         self._raw_contents_store.put(
-            self._camera.name, exposure_id, update.record, withdrawn_detectors=update.withdrawn_detectors
+            self._camera.name, exposure_id, update.record, withdrawn_detectors=withdrawn, successor=successor
         )
         if update.record.changes.revision:
             with self._lock:

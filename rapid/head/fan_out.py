@@ -14,6 +14,7 @@ import structlog
 
 from rapid.base.runtime.outage import Outage
 from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.tasks import cancel
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.ids import chronological_key
@@ -28,6 +29,7 @@ from rapid.head.batch_specs import ExposureToPost
 from rapid.head.batch_tracker import BatchTracker, StoredBatch
 from rapid.head.camera_clock import CameraClock, get_modification_time
 from rapid.head.chooser import ProcessingChooser
+from rapid.head.corrections import Corrections
 from rapid.head.decide import ProcessingChoice
 from rapid.head.exposures import ArrivingExposure, EnqueuedRawsStore, RecentExposures
 from rapid.head.metrics import HeadMetrics
@@ -96,6 +98,7 @@ class FanOut:
         self._requests = requests
         self._retake_notes = RetakeNotes(batches)
         self._enqueued_raws = enqueued_raws
+        self._corrections = Corrections(batches, raw_source, exposures, enqueued_raws)
         self._batches = batches
         self._batch_wait_s = batch_wait_s
         self._metrics = metrics
@@ -108,6 +111,13 @@ class FanOut:
     async def run(self, arrivals: ArrivalQueue) -> None:
         """Enqueue arrivals until cancelled."""
         await self._quarantine.load()
+        watcher = asyncio.create_task(self._corrections.watch_originals(arrivals))
+        try:
+            await self._enqueue_arrivals(arrivals)
+        finally:
+            await cancel(watcher)
+
+    async def _enqueue_arrivals(self, arrivals: ArrivalQueue) -> None:
         outage = Outage("exposures cannot be enqueued", longest_s=MAX_BACKOFF_S)
         progress = Progress(Stage.ENQUEUING)
         while True:
@@ -150,7 +160,7 @@ class FanOut:
             if exposure.raws:
                 self._waiting_exposures.setdefault(exposure.exposure_id, [])
         elif isinstance(arrival, HeaderCorrected):
-            self._exposures.add(arrival.header)
+            self._exposures.add(arrival.header, content=arrival.content)
             self._waiting_exposures.setdefault(arrival.exposure_id, [])
         else:
             raw = await self._read_header_or_quarantine(arrival)
@@ -198,7 +208,9 @@ class FanOut:
 
     async def _enqueue(self, exposure: ArrivingExposure) -> None:
         """Record the raws of an exposure, and then enqueue its batches or add to existing ones."""
-        update = exposure.compare_with(await self._enqueued_raws.read(exposure))
+        record = await self._enqueued_raws.read(exposure)
+        await self._corrections.prefer_originals(exposure, record)
+        update = exposure.compare_with(record)
         info = exposure.info
         if info is None:
             return
@@ -213,6 +225,7 @@ class FanOut:
             await self._post(to_post, plan)
         exposure.is_enqueued = True
         exposure.enqueued_info = info
+        await self._corrections.withdraw_former_ids(exposure, update.record, busy=self._waiting_exposures)
         exposure.unrecorded_versions.clear()
 
         await self._retake_notes.add(info, exposure.retaken_detectors)

@@ -28,11 +28,14 @@ class RawUpdate:
         How each raw that has changed relates to its predecessor.
     withdrawn_detectors
         The detectors whose results belong to an earlier take.
+    retaken_detectors
+        The detectors that have a raw of a new take.
     """
 
     record: EnqueuedRaws
     relations: dict[RawKey, RawRelation] = field(default_factory=dict)
     withdrawn_detectors: set[int] = field(default_factory=set)
+    retaken_detectors: set[int] = field(default_factory=set)
 
     def add(self, raw_key: RawKey, version: RawVersion, start: datetime | None) -> RawRelation:
         """Add a raw that has arrived, and return its relation to the recorded one."""
@@ -44,13 +47,19 @@ class RawUpdate:
 
         if relation.outdates_results:
             self.relations[raw_key] = relation
+        is_retake = relation is RawRelation.REPLACEMENT and stored and not _is_same_take(stored.start, start)
+        if is_retake:
+            self.retaken_detectors.add(raw_key[0])
         if relation.outdates_results and self.record.is_current(key):
             self.revise([raw_key])
-            if relation is RawRelation.REPLACEMENT and stored:
-                self._begin_take_if_later(stored.start, start)
+            if is_retake and stored and stored.start and start:
+                self._begin_take(stored.start, start)
 
         uri_digest = hash_uri(split_uri(version.uri)[0])
-        new = StoredRawVersion(version.size_bytes, version.mtime_or_etag, version.fingerprint_text, uri_digest, start)
+        uri = version.uri if version.fingerprint_text else ""
+        new = StoredRawVersion(
+            version.size_bytes, version.mtime_or_etag, version.fingerprint_text, uri_digest, start, uri
+        )
         self.record = replace(self.record, contents=self.record.contents | {key: new})
         return relation
 
@@ -65,9 +74,13 @@ class RawUpdate:
         self.record = replace(self.record, pipelines=(self.record.pipelines | planned) - retired)
         self._change(retired=(self.record.changes.retired | retired) - planned)
 
-    def _begin_take_if_later(self, old_start: datetime | None, new_start: datetime | None) -> None:
-        if old_start is None or new_start is None or abs(new_start - old_start) < MIN_RETAKE_INTERVAL:
-            return
+    def give_up(self) -> None:
+        """Record that all raws belong to another exposure now."""
+        self.revise((int(key), False) for key in self.record.contents if key.isdecimal())
+        self.choose_pipelines(set(), retired=set(self.record.pipelines))
+        self.record = replace(self.record, contents={})
+
+    def _begin_take(self, old_start: datetime, new_start: datetime) -> None:
         current = [key for key in self.record.contents if self.record.is_current(key)]
         self._change(take_starts=(*(self.record.changes.take_starts or [old_start]), new_start))
 
@@ -77,3 +90,7 @@ class RawUpdate:
 
     def _change(self, **fields: object) -> None:
         self.record = replace(self.record, changes=self.record.changes.model_copy(update=fields))
+
+
+def _is_same_take(old_start: datetime | None, new_start: datetime | None) -> bool:
+    return old_start is not None and new_start is not None and abs(new_start - old_start) < MIN_RETAKE_INTERVAL

@@ -11,10 +11,9 @@ from rapid.errors import BadRecordError, NotFoundError, RefusedError
 from rapid.head.batch_tracker import BatchTracker
 from rapid.job_queue.models import EventKind
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.results.log_schema import SYSTEM_AUTHOR
 
 log = structlog.get_logger()
-
-NIGHT_LOG_AUTHOR = "Rapid Analysis"
 
 MAX_REMEMBERED_LOG_ENTRIES = 1000
 """Number of exposures whose night log entry is remembered, so that it can be updated when more raws arrive."""
@@ -43,7 +42,7 @@ class RetakeNotes:
                 self._night_log.write,
                 self._camera.name,
                 info.day_obs,
-                author=NIGHT_LOG_AUTHOR,
+                author=SYSTEM_AUTHOR,
                 now=datetime.now(UTC),
                 text=text,
                 exposure_id=info.exposure_id,

@@ -9,7 +9,7 @@ from rapid.board.requests.completion import format_names
 from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
-from rapid.head.calibs.planner import BuildPlanner, make_build_key
+from rapid.head.calibs.planner import INPUTS_KEY, BuildPlanner, make_build_key
 from rapid.stores.calibs.chooser import CalibChooser
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import ExposureSummary
@@ -52,12 +52,13 @@ def describe_not_redone(results: ResultsStore, camera: str, days: Iterable[int])
 
 def _list_unbuilt_masters(results: ResultsStore, camera: Camera, summaries: list[ExposureSummary]) -> list[str]:
     planner = BuildPlanner(results, camera, default_pipeline_registry())
-    built = {(summary.exposure, summary.pipeline) for summary in summaries}
+    signatures = {(summary.exposure, summary.pipeline): summary.control.get(INPUTS_KEY) for summary in summaries}
     tomorrow = datetime.now(UTC) + timedelta(days=1)  # By then, every sequence is over.
     kinds = set()
     for sequence in planner.find_sequences(summaries, now=tomorrow):
         key = make_build_key(sequence)
-        is_missing = sequence.kind in COMPARED_KINDS and (key.exposure_id, key.pipeline) not in built
+        signature = signatures.get((key.exposure_id, key.pipeline), "")  # Earlier releases have recorded none.
+        is_missing = sequence.kind in COMPARED_KINDS and signature not in {None, sequence.signature}
         is_due = is_missing and sequence.is_complete and not planner.is_built_on_request(sequence)
         if is_due and planner.plan_build(sequence) is not None:
             kinds.add(sequence.kind)

@@ -43,6 +43,8 @@ class BuildInputFinder:
                 continue
 
             results = self._results.results(exposure_id, camera=job.camera, detector=job.detector)
+            results = [result for result in results if not result.is_build]
+            results.sort(key=lambda result: -result.raw_revision)
             if not results:
                 skipped[exposure_id] = self._explain_missing_result(job, exposure_id)
                 continue

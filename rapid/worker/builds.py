@@ -49,7 +49,7 @@ class BuildJobs:
     registrar: CalibRegistrar
 
     def run(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
-        """Combine the inputs of a job, and register the calib. A first build does without raws that are gone."""
+        """Combine the inputs of a job, and register the calib. It does without raws that are gone, unless that is a step back."""
         inputs = BuildInputFinder(self.results).find(job, camera)
         locator = self.raws.make_locator(camera)
         try:
@@ -59,9 +59,16 @@ class BuildJobs:
 
         if len(gone) == len(inputs.results):
             raise self.raws.explain_loss(job)
-        if gone and self.raws.find_stored_results(job):
+        if gone and self._has_better_calib(job, n_inputs=len(inputs.results) - len(gone)):
             raise RawGoneError("the raw of an input is gone")  # Fewer would make a worse calib.
         return self._combine(job, pipeline, camera, inputs.without(gone), locator)
+
+    def _has_better_calib(self, job: Job, *, n_inputs: int) -> bool:
+        """Return whether an earlier run of a job has made a calib from as many raws, whose series is still valid."""
+        for result in self.raws.find_stored_results(job):
+            is_lost = self.results.list_lost_calibs([str(result.metrics.get("calib_id"))])
+            return not is_lost and len(result.provenance.inputs) >= n_inputs
+        return False
 
     def _combine(
         self, job: Job, pipeline: Pipeline, camera: Camera, inputs: BuildInputs, locator: RawLocator
@@ -90,7 +97,8 @@ class BuildJobs:
         combined = {
             exposure_id: load for exposure_id, load in loaders.items() if exposure_id not in run.frame.skipped_inputs
         }
-        self.registrar.register(run, pipeline, combined, get_excluded_amps=get_excluded_amps)
+        revisions = {exposure_id: one.raw_revision for exposure_id, one in inputs.results.items() if one.raw_revision}
+        self.registrar.register(run, pipeline, combined, revisions=revisions, get_excluded_amps=get_excluded_amps)
         return ChildReply(result=run.result)
 
     def _move_to_batch(self, result: DetectorResult, job: Job) -> DetectorResult:

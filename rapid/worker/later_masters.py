@@ -26,7 +26,9 @@ def admit_from(master: CalibRecord, frame: Frame, store: CalibStore, results: Re
     """Renew the standings of a new master's series and of the later ones, until one is admitted as it was before."""
     since = master.valid_from - timedelta(days=1)  # A later master may be valid from the start of its night.
     records = results.calibs(master.camera, kind=master.kind, detector=master.detector, state=None, since=since)
-    affected = [record for record in records if _may_depend_on(record, master)]
+    affected = [
+        record for record in records if _may_depend_on(record, master) and not _yields_to_person(record, records)
+    ]
 
     for record in sorted(affected, key=lambda record: record.moment):
         try:
@@ -58,6 +60,13 @@ def _may_depend_on(record: CalibRecord, master: CalibRecord) -> bool:
 
 def _is_automatic(record: CalibRecord) -> bool:
     return record.is_sound and not record.is_trusted and record.standing is not Standing.DECIDED
+
+
+def _yields_to_person(record: CalibRecord, others: list[CalibRecord]) -> bool:
+    """Return whether a master is the spare of one that a person has certified for the same series."""
+    rival_id = record.admission.rival_id if record.admission and record.standing is Standing.SPARE else None
+    rivals = (other for other in others if other.calib_id == rival_id and other.is_trusted and other.is_sound)
+    return any(not set(record.inputs).isdisjoint(rival.inputs) for rival in rivals)
 
 
 def _is_successor(record: CalibRecord, master: CalibRecord) -> bool:

@@ -1,6 +1,7 @@
 """Turn the result of a build into a calib: verify it, compare it with the calib in use, and register it."""
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Set
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -8,14 +9,16 @@ import numpy as np
 from payloads.calib_packing import PackedCalib, pack_calib
 from payloads.isr.gains import list_applied_gains
 from payloads.plugin import EXCLUDED, CalibPlane, Frame
-from rapid.definitions.calib_admission import COMPARED_KINDS, Standing
+from rapid.base.text.people import name_person
+from rapid.definitions.calib_admission import COMPARED_KINDS, Admission, Standing
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.exposure.calib_keys import calib_key
+from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.errors import ConfigurationError, PayloadError
 from rapid.job_queue.models import PROMPT
 from rapid.stores.calibs.store import BuildOutcome, CalibStore
-from rapid.stores.results.models import POLICY, CalibRecord
+from rapid.stores.results.models import POLICY, CalibEvent, CalibRecord
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.admission import MasterAdmission
 from rapid.worker.later_masters import admit_from
@@ -37,6 +40,7 @@ class CalibRegistrar:
         pipeline: Pipeline,
         inputs: Mapping[int, Callable[[], RawInput]],
         *,
+        revisions: dict[int, int],
         get_excluded_amps: ExcludedAmpsLookup | None,
     ) -> CalibRecord:
         """Store a new calib in the state that it deserves, and name it in the build's metrics.
@@ -45,6 +49,8 @@ class CalibRegistrar:
         ----------
         inputs
             Loaders of the raws that were combined, by exposure id, oldest first.
+        revisions
+            The revision of each input whose raw has been corrected.
         """
         frame, info, kind = run.frame, run.info, pipeline.builds or ""
         calib = _pack(frame, pipeline)
@@ -66,6 +72,17 @@ class CalibRegistrar:
                 self._store, self._results, frame, kind, master, is_requested=is_requested
             ).decide()
 
+        key = frame.calib_conditions.key(kind) if frame.calib_conditions else calib_key(kind, info)
+        if not is_requested and verification and (decided := self._find_decided(info, kind, key, inputs.keys())):
+            earlier, event = decided
+            reason = (
+                f"{name_person(event.author)} has {earlier.state.value} {earlier.calib_id}, which is of this series."
+            )
+            if not earlier.is_sound:
+                verification, admission = replace(verification, is_success=False, reason=reason), None
+            elif verification.is_success:
+                admission = Admission(standing=Standing.SPARE, rival_id=earlier.calib_id, reason=reason)
+
         record = self._store.certify(
             kind=kind,
             camera=info.camera,
@@ -80,7 +97,7 @@ class CalibRegistrar:
             provenance=run.result.provenance,
             verified=verification,
             conditions=frame.calib_conditions,
-            build=BuildOutcome(admission, info.begin, run.result.exposure, is_requested=is_requested),
+            build=BuildOutcome(admission, info.begin, run.result.exposure, is_requested, revisions),
         )
         if record.is_sound:
             admit_from(record, frame, self._store, self._results)
@@ -90,6 +107,17 @@ class CalibRegistrar:
         if record.standing is Standing.UNCONFIRMED:
             run.result.metrics["calib_change"] = record.state_reason
         return record
+
+    def _find_decided(
+        self, info: ExposureInfo, kind: str, key: str, inputs: Set[int]
+    ) -> tuple[CalibRecord, CalibEvent] | None:
+        """Return the master of a series on which a person has decided last. A rebuild must not overrule that."""
+        records = self._results.calibs(
+            info.camera, kind=kind, detector=info.detector, physical_filter=key, state=None, near_night=info.day_obs
+        )
+        of_series = (record for record in records if not inputs.isdisjoint(record.inputs))
+        decided = [(record, event) for record in of_series if (event := self._results.find_calib_decision(record))]
+        return max(decided, key=lambda pair: (pair[0].is_sound, pair[1].at), default=None)
 
 
 def _pack(frame: Frame, pipeline: Pipeline) -> PackedCalib:

@@ -49,14 +49,15 @@ class PacedCalibBuilder(CalibBuilder):
             (by_key[key] for key in by_key if is_due(key)), key=lambda sequence: sequence.exposure_ids[-1]
         )
 
-        batches = {_get_key(summary) for summary in summaries}
-        built = [sequence for sequence in sequences if make_build_key(sequence) in batches]
+        stored = {_get_key(summary): summary for summary in summaries}
+        built = [sequence for sequence in sequences if make_build_key(sequence) in stored]
         # Builds run one by one, because each is verified against the calibs that exist at its end.
-        for sequence in built:
-            if await self._rebuild_with_late_calibs(sequence):
+        for need in map(self._planner.find_need, built):
+            is_current = need.is_met_by(stored[make_build_key(need.sequence)].control)
+            if not is_current and await self._enqueue_build(need):
                 return True
         for sequence in choose_builds(sequences, {sequence.key: True for sequence in built}):
-            if await self._enqueue_build(sequence):
+            if await self._enqueue_build(self._planner.find_need(sequence)):
                 return True
         return False
 

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 from pydantic import ValidationError
 
+from tests.chaos.corrections import CorrectionNight
 from tests.chaos.histories import NUMBERINGS, HistoryNight
 from tests.chaos.losses import LossNight
 from tests.chaos.night import CAMERAS, ChaosNight, list_detectors, register_camera_of_size, set_environment
@@ -103,6 +104,7 @@ def play(arguments: argparse.Namespace, environment: pytest.MonkeyPatch) -> int:
             LossNight(folder / "losses", own_environment, seed=arguments.seed, n_rounds=arguments.losses).play()
         for numbering in NUMBERINGS:
             HistoryNight(folder / numbering, numbering, seed=arguments.seed).play()
+        CorrectionNight(folder / "corrections", seed=arguments.seed).play()
     if arguments.light:
         use_light_pipelines(folder / "pipelines", environment)
     with serve_postgres() if arguments.postgres else contextlib.nullcontext("") as url:

@@ -20,7 +20,7 @@ DARK_DOUBLING_C = 6.0
 """Rise of the temperature in which dark current about doubles. A dark that is so warm adds as much as it removes."""
 
 MAX_TEMPERATURE_DIFFERENCE_C = 4.0
-"""Maximum difference between the sensor temperatures of a dark and an exposure."""
+"""Difference of the sensor temperatures up to which a dark matches an exposure. Beyond it, it is only a last resort."""
 
 ROTATOR_TOLERANCE_DEG = 5.0
 """Difference up to which two rotator angles count as equal."""

@@ -128,7 +128,7 @@ def find_sequence_inputs(results: ResultsStore, camera: Camera, sequence: CalibS
 
 
 def find_late_calibs(results: ResultsStore, camera: Camera, key: BatchKey) -> dict[int, set[str]]:
-    """Return, by detector, the input calibs that a stored build lacks because they were created after it.
+    """Return, by detector, the input calibs that were created after a stored build, and those that have lost their series.
 
     For example, a master dark may have been built before the master bias that it should have used. The replacement
     of a bad calib does not count, because `rapid calib redo` reprocesses the affected results.
@@ -136,6 +136,9 @@ def find_late_calibs(results: ResultsStore, camera: Camera, key: BatchKey) -> di
     late_calib_ids: dict[int, set[str]] = {}
     chooser = CalibChooser(results)
     for build_result in results.results(key.exposure_id, camera=camera.name, run=key.run, pipeline=key.pipeline):
+        own_id = str(build_result.metrics.get("calib_id"))
+        if lost := results.list_lost_calibs([own_id, *build_result.provenance.calibs.values()]):
+            late_calib_ids[build_result.detector] = set(lost)
         for record in _choose_input_calibs(results, chooser, build_result):
             applied_calib_id = build_result.provenance.calibs.get(record.kind)
             if (
@@ -164,7 +167,7 @@ def find_blocking_reason(results: ResultsStore, camera: Camera, sequence: CalibS
     """
     if sequence.kind != "flat" or sequence.is_master or all(amp.has_overscan for amp in camera.detectors[0].amps):
         return None
-    metadata, chooser = _read_metadata(results, camera.name, sequence.exposure_ids[-1]), CalibChooser(results)
+    metadata, chooser = read_metadata(results, camera.name, sequence.exposure_ids[-1]), CalibChooser(results)
     if "bias" in metadata.applied_calibs:
         return None
     for detector in camera.detectors:
@@ -216,9 +219,11 @@ def explain_unusable(exposure_ids: tuple[int, ...], excluded: Mapping[int, str],
     return None
 
 
-def _read_metadata(results: ResultsStore, camera: str, exposure: int) -> StoredMetadata:
+def read_metadata(results: ResultsStore, camera: str, exposure: int) -> StoredMetadata:
+    """Return an exposure's present metadata. A build or another run may have those from before a correction."""
     summaries = results.summary_versions(camera, exposure)
-    return summaries[0].metadata if summaries else StoredMetadata({})
+    own = min(summaries, key=lambda summary: (summary.is_build, summary.run != PROMPT), default=None)
+    return own.metadata if own else StoredMetadata({})
 
 
 def _choose_input_calibs(
@@ -227,7 +232,7 @@ def _choose_input_calibs(
     """Return the calibs that a build would apply to its inputs if it ran now."""
     if BIAS_ALREADY_SUBTRACTED in build_result.provenance.applied:
         return []
-    stored = _read_metadata(results, build_result.camera, build_result.exposure)
+    stored = read_metadata(results, build_result.camera, build_result.exposure)
     metadata = StoredMetadata({**stored.info, "begin": build_result.begin})
     kinds = _list_applied_kinds(build_result.pipeline)
     records = (chooser.choose(build_result.camera, build_result.detector, metadata, kind) for kind in kinds)

@@ -1,4 +1,4 @@
-"""Enqueue the builds of calibs when their calibration sequences are complete. Only the leading head does this."""
+"""Enqueue the builds of calibs when their calibration sequences are complete, and again when they change. Only the leading head does this."""
 
 import asyncio
 import math
@@ -10,14 +10,16 @@ import structlog
 
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
-from rapid.head.calibs.build_inputs import find_late_calibs, find_sequence_inputs
 from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibSequence, choose_builds
-from rapid.head.calibs.late_calibs import LateCalibReprocessor, select_earlier_nights
-from rapid.head.calibs.planner import BuildPlanner, make_build_key
+from rapid.head.calibs.late_calibs import ACTIVE_STATES, MAX_NIGHTS, LateCalibReprocessor, select_earlier_nights
+from rapid.head.calibs.outdated_masters import CalibrationNight, OutdatedMasters
+from rapid.head.calibs.planner import INPUTS_KEY, BuildNeed, BuildPlanner, make_build_key
 from rapid.head.services.protocol import LeaderContext, LeaderService, ServiceSettings
 from rapid.job_queue.commands import MAX_RECENT
 from rapid.job_queue.event_feed import EVENT_READ_TIMEOUT_S
-from rapid.job_queue.models import BatchKey, BatchState, Event, EventKind, JobQueueStatus
+from rapid.job_queue.models import WITHDRAWN_KEY, BatchKey, BatchState, Event, EventKind, JobQueueStatus
+from rapid.job_queue.redo import remove_outdated_batch
+from rapid.stores.calibs.affected.store import ProvenanceStore
 from rapid.stores.exclusions.rule_store import RuleStore
 from rapid.stores.nightlog.night import load_compact_exposure_summaries
 from rapid.stores.results.models import UNSETTLED, DetectorState, ExposureSummary
@@ -44,10 +46,9 @@ class CalibBuilder(LeaderService):
         self._planner = BuildPlanner(context.results, context.camera, context.registry)
         self._next_check_s: dict[int, float] = {}  # by day_obs, on the monotonic clock
         self._days_with_open_sequence: set[int] = set()
-        self._rebuilt: set[tuple[str, int, frozenset[str]]] = set()
-        """Builds that were repeated because an input calib came late, as (kind, last exposure id, late calib ids)."""
-        self._requested: set[tuple[str, int]] = set()
-        """Builds whose place a requested one has taken."""
+        self._requested: set[tuple[str, str]] = set()
+        """The kinds and signatures of the builds whose place a requested one has taken."""
+        self._outdated_masters = OutdatedMasters(context.results, context.camera)
         self._late_calib_reprocessor = LateCalibReprocessor(context.batches, context.registry)
 
     @classmethod
@@ -57,17 +58,24 @@ class CalibBuilder(LeaderService):
 
     async def run(self) -> None:
         """Enqueue the builds that are due, now and after every summary that may complete a sequence."""
-        async with self._job_queue.feed.follow(lambda event: event.kind is EventKind.SUMMARY_READY) as follower:
+        async with self._job_queue.feed.follow(_changes_results) as follower:
             nights = await asyncio.to_thread(self._results.nights, self._camera.name)
             if nights:
                 await self._enqueue_due_builds(nights[0][0])
             if nights and self._camera.apply_late_calibs:
                 self._late_calib_reprocessor.check_from(nights[:2][-1][0])
+            if not self._camera.has_calibration_groups:  # The nights of an observatory's mosaic take long to read.
+                self._next_check_s |= {day_obs: 0.0 for day_obs, _ in nights[1:MAX_NIGHTS]}
+            await self._check_users_of_lost_calibs()
             while True:
                 await self._handle_summaries(await follower.read(self._next_check_delay_s()))
 
     async def _handle_summaries(self, events: list[Event]) -> None:
-        days_to_check = {_get_day_obs(event) for event in events if event.data.get("image_type") in SEQUENCE_TYPES}
+        days_to_check = {
+            _get_day_obs(event)
+            for event in events
+            if event.data.get("image_type") in SEQUENCE_TYPES or event.data.get(WITHDRAWN_KEY)
+        }
         # Any exposure can end a sequence of unknown length.
         days_to_check |= {day for day in map(_get_day_obs, events) if day in self._days_with_open_sequence}
         if build_days := [
@@ -84,10 +92,19 @@ class CalibBuilder(LeaderService):
             await self._enqueue_due_builds(day_obs)
         if self._camera.apply_late_calibs:
             self._late_calib_reprocessor.record_events(events)
-            # Wait until no build is pending, so that an image is reprocessed once and not after each of the bias,
-            # dark and flat builds.
-            if all(map(math.isinf, self._next_check_s.values())):
-                await self._late_calib_reprocessor.advance()
+        # Wait until no build is pending, so that an image is reprocessed once and not after each of the bias, dark and
+        # flat builds.
+        if all(map(math.isinf, self._next_check_s.values())):
+            await self._late_calib_reprocessor.advance()
+
+    async def _check_users_of_lost_calibs(self) -> None:
+        """Schedule the exposures and the builds that rest on masters which have lost their series."""
+        batches = await asyncio.to_thread(
+            ProvenanceStore(self._results.engine).list_outdated_batches, self._camera.name
+        )
+        keys = [BatchKey(exposure_id=batch.exposure, pipeline=batch.pipeline) for batch in batches]
+        self._late_calib_reprocessor.check_users_of_lost_calibs(key for key in keys if not key.is_build)
+        self._next_check_s |= {exposure_id_to_day_obs(key.exposure_id): 0.0 for key in keys if key.is_build}
 
     def _next_check_delay_s(self) -> float:
         """Return the time until a night must be checked again [s]."""
@@ -116,30 +133,29 @@ class CalibBuilder(LeaderService):
         sequences = await asyncio.to_thread(
             self._planner.find_sequences, summaries, now=now, timed_out_exposures=timed_out_exposures
         )
+        needs = {sequence.key: await asyncio.to_thread(self._planner.find_need, sequence) for sequence in sequences}
         is_finished_by_build: dict[tuple[str, int], bool] = {}
-        for sequence in sequences:
-            key = make_build_key(sequence)
-            if key in summary_by_key:
-                is_finished_by_build[sequence.key] = key not in awaited_keys
-            elif (build_state := await self._job_queue.state(key)) is not None:
-                is_finished_by_build[sequence.key] = not expects_more_results(build_state, status)
-            elif sequence.is_complete and await self._is_built_on_request(sequence):
-                is_finished_by_build[sequence.key] = True
+        for need in needs.values():
+            key = make_build_key(need.sequence)
+            is_finished = key not in awaited_keys and await self._check_build(need, summary_by_key.get(key), status)
+            if is_finished is not None:
+                is_finished_by_build[need.sequence.key] = is_finished
         exposures_without_summary = find_exposures_without_summary(
             day_obs, await self._job_queue.recent(MAX_RECENT), summaries
         )
         exposures_without_summary |= {key.exposure_id for key in awaited_keys if not key.is_build}
-        was_enqueued = [
-            await self._enqueue_build(sequence)
-            for sequence in choose_builds(
-                sequences, is_finished_by_build, exposures_without_summary=exposures_without_summary
-            )
-        ]
-        was_enqueued += [
-            await self._rebuild_with_late_calibs(sequence)
-            for sequence in sequences
-            if is_finished_by_build.get(sequence.key)
-        ]
+        due = choose_builds(sequences, is_finished_by_build, exposures_without_summary=exposures_without_summary)
+
+        # Masters are withdrawn before any build can use them. The check is then repeated, because more may be due.
+        finished = [sequence for sequence in sequences if is_finished_by_build.get(sequence.key)]
+        is_settled = len(finished) == len(sequences) and not exposures_without_summary
+        night = CalibrationNight(day_obs, summaries, sequences, finished, is_settled=is_settled)
+        if await asyncio.to_thread(self._outdated_masters.withdraw, night):
+            await self._check_users_of_lost_calibs()
+            self._next_check_s[day_obs] = 0.0
+            return
+
+        was_enqueued = [await self._enqueue_build(needs[sequence.key]) for sequence in due]
         # Keep polling while anything is pending, because the timeout for missing raws expires without an event.
         is_night_done = not exposures_without_summary and all(is_finished_by_build.values()) and not any(was_enqueued)
         waits_s = [
@@ -154,36 +170,49 @@ class CalibBuilder(LeaderService):
             waits_s.append(EVENT_READ_TIMEOUT_S)
         self._next_check_s[day_obs] = time.monotonic() + min(waits_s, default=math.inf)
 
+    async def _check_build(
+        self, need: BuildNeed, summary: ExposureSummary | None, status: JobQueueStatus
+    ) -> bool | None:
+        """Return whether a sequence's build has finished; None if it is due."""
+        if summary and need.is_met_by(await asyncio.to_thread(self._planner.read_control, summary)):
+            return True
+        if state := await self._job_queue.state(make_build_key(need.sequence)):
+            is_summarised = (
+                summary is not None and summary.control == state.control and summary.version == state.version
+            )
+            is_running = state.gathering or any(one.state in ACTIVE_STATES for one in state.detectors.values())
+            if (is_running or not is_summarised) and expects_more_results(state, status):
+                return False
+            if need.is_met_by(state.control):
+                return True
+        return True if need.sequence.is_complete and await self._is_built_on_request(need.sequence) else None
+
     async def _is_built_on_request(self, sequence: CalibSequence) -> bool:
-        if sequence.key not in self._requested and await asyncio.to_thread(self._planner.is_built_on_request, sequence):
-            self._requested.add(sequence.key)
-        return sequence.key in self._requested
+        key = sequence.kind, sequence.signature
+        if key not in self._requested and await asyncio.to_thread(self._planner.is_built_on_request, sequence):
+            self._requested.add(key)
+        return key in self._requested
 
-    async def _rebuild_with_late_calibs(self, sequence: CalibSequence) -> bool:
-        """Repeat a build if a calib that it needs was created only afterwards; return whether a repeat was needed."""
-        key = make_build_key(sequence)
-        late_calibs_by_detector = await asyncio.to_thread(find_late_calibs, self._results, self._camera, key)
-        late_ids = frozenset(calib for calibs in late_calibs_by_detector.values() for calib in calibs)
-        if not late_calibs_by_detector or (*sequence.key, late_ids) in self._rebuilt:
-            return False
-        inputs = await asyncio.to_thread(find_sequence_inputs, self._results, self._camera, sequence)
-        raws = {detector: uri for detector, uri in inputs.raws.items() if detector in late_calibs_by_detector}
-        if raws and not await self._batches.repeat(key, raws, self._context.registry):
-            return True  # the gather's summary event will trigger this check again
-        self._rebuilt.add((*sequence.key, late_ids))
-        log.info(
-            "rebuilding a calib, because its input calibs were created after it",
-            kind=sequence.kind,
-            calibs=sorted(late_ids)[:10],
-        )
-        return True
-
-    async def _enqueue_build(self, sequence: CalibSequence) -> bool:
-        """Enqueue a build if it can be made; return whether it was enqueued."""
+    async def _enqueue_build(self, need: BuildNeed) -> bool:
+        """Enqueue a build if it can be made, in place of any earlier one; return whether it was enqueued."""
+        sequence = need.sequence
         await apply_exclusion_rules(self._results, self._camera.name, sequence.exposure_ids)
         batch = await asyncio.to_thread(self._planner.plan_build, sequence)
         if batch is None:
             return False  # `rapid calib list` gives the reason
+
+        stored, kept = await self._batches.load_stored(batch.key), set[int]()
+        control = await asyncio.to_thread(self._planner.read_control, stored.summary) if stored.summary else {}
+        if control.get(INPUTS_KEY) == sequence.signature:
+            kept = stored.results.keys() - need.late_calibs.keys()
+        version = await self._job_queue.execute(remove_outdated_batch, batch.key, n_kept=len(kept))
+        repetition = {
+            "raws": {detector: uri for detector, uri in batch.raws.items() if detector not in kept},
+            "finished": stored.select_metrics(kept),
+            "version": max(version, stored.version),
+            "control": need.control,
+        }
+        batch = batch.model_copy(update=repetition)
         await self._batches.enqueue(batch)
         log.info(
             "calib build enqueued", kind=sequence.kind, n_inputs=len(sequence.exposure_ids), n_detectors=len(batch.raws)
@@ -230,6 +259,10 @@ async def apply_exclusion_rules(results: ResultsStore, camera: str, exposure_ids
     )
     for exclusion in exclusions:
         log.warning("excluded from builds", what=exclusion.name, reason=exclusion.description)
+
+
+def _changes_results(event: Event) -> bool:
+    return event.kind is EventKind.SUMMARY_READY or bool(event.data.get(WITHDRAWN_KEY))
 
 
 def _is_build_event(event: Event) -> bool:

@@ -4,6 +4,8 @@ from collections import Counter
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, timedelta
+from hashlib import blake2b
+from itertools import zip_longest
 
 from payloads.measured import as_finite_float
 from rapid.definitions.calib_kinds import calib_kind, kinds_built_after
@@ -48,6 +50,8 @@ class CalibSequence:
         without a GROUPID, it is the start of the calibration session or of the observing day.
     is_master
         Whether its only exposure is a master that another program has combined.
+    revisions
+        The revision of each exposure's raws, with which its summary was made.
     ends_at
         If no header announces its length: the time from which no further exposure is expected [UTC].
     """
@@ -62,6 +66,7 @@ class CalibSequence:
     calib_key: str = ""
     is_master: bool = False
     ends_at: datetime | None = None
+    revisions: tuple[int, ...] = ()
 
     def __post_init__(self) -> None:
         if not self.kind:
@@ -71,6 +76,16 @@ class CalibSequence:
     def key(self) -> tuple[str, int]:
         """Kind and last exposure, which identify the build."""
         return self.kind, self.exposure_ids[-1]
+
+    @property
+    def signature(self) -> str:
+        """A digest of its exposures and their revisions. A build that was enqueued with another one is out of date."""
+        return make_digest(zip_longest(self.exposure_ids, self.revisions, fillvalue=0))
+
+
+def make_digest(values: Iterable[object]) -> str:
+    """Return a short text that stands for a set of values."""
+    return blake2b(repr(sorted(map(str, values))).encode(), digest_size=8).hexdigest()
 
 
 def has_announced_size(summary: ExposureSummary) -> bool:

@@ -69,6 +69,10 @@ class LateCalibReprocessor:
         """Schedule a check of the images of a night, of a few earlier ones and of all later ones."""
         self._first_night_to_check = min(day_obs, self._first_night_to_check or day_obs)
 
+    def check_users_of_lost_calibs(self, keys: Iterable[BatchKey]) -> None:
+        """Schedule a check of some batches of any age and image type, whose masters have lost their series."""
+        self._unchecked_batches.update(keys)
+
     def record_events(self, events: Iterable[Event]) -> None:
         """Schedule checks after new calibs, and after new summaries, whose jobs may have begun before a calib was ready."""
         for event in events:
@@ -124,7 +128,7 @@ class LateCalibReprocessor:
         self._tried_calib_ids[key] = late_ids
         self._active_batches.add(key)
         log.info(
-            "reprocessing an image, because its calibs were created after it",
+            "reprocessing an image, because its calibs have changed",
             batch=key.id,
             calibs=sorted(late_ids)[:10],
         )
@@ -138,6 +142,10 @@ class LateCalibReprocessor:
         for result in stored_batch.results.values():
             if result.detector in without_raws:
                 continue  # It is repeated when its raw returns.
+            if lost := self._results.list_lost_calibs(result.provenance.calibs.values()):
+                late_calibs_by_detector[result.detector] = lost
+            if not (self._camera.apply_late_calibs and is_prompt_sky_batch(key, result.image_type)):
+                continue
             info = stored_batch.summary.info if stored_batch.summary else {"physical_filter": result.physical_filter}
             metadata = StoredMetadata({**info, "begin": result.begin})
             for kind in COMPARED_KINDS:

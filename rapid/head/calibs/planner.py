@@ -4,21 +4,52 @@ The head and `rapid judge` both use this, so that they build the same calibs. It
 use the job queue.
 """
 
-from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import dataclass, replace
 from datetime import datetime
+from typing import Any
 
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.definitions.pipeline.store import load_pipeline
-from rapid.head.calibs.build_inputs import find_blocking_reason, find_sequence_inputs
-from rapid.head.calibs.decide import CalibSequence, find_grouped_sequences, has_announced_size
+from rapid.head.calibs.build_inputs import find_blocking_reason, find_late_calibs, find_sequence_inputs, read_metadata
+from rapid.head.calibs.decide import CalibSequence, find_grouped_sequences, has_announced_size, make_digest
+from rapid.head.calibs.outdated_masters import list_revised_inputs
 from rapid.head.calibs.ungrouped_sequences import find_ungrouped_sequences
 from rapid.job_queue.models import PROMPT, BatchKey, BatchSpec, Priority
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.raw_changes import REVISION_KEY
+from rapid.stores.results.raw_contents import EnqueuedRawStore
 from rapid.stores.results.store import ResultsStore
+
+INPUTS_KEY, LATE_CALIBS_KEY = "build_inputs", "late_calibs"
+"""The entries in a build's ``control`` with its `CalibSequence.signature`, and with the calibs for which it was repeated."""
+
+
+@dataclass(frozen=True)
+class BuildNeed:
+    """What the build of a sequence must rest on. It is due if it was enqueued for anything else.
+
+    Attributes
+    ----------
+    late_calibs
+        By detector, the input calibs that have changed since its stored result was made.
+    """
+
+    sequence: CalibSequence
+    late_calibs: Mapping[int, set[str]]
+
+    @property
+    def control(self) -> dict[str, str]:
+        """The entries for the ``control`` of its batch."""
+        late = {LATE_CALIBS_KEY: make_digest(set[str]().union(*self.late_calibs.values()))} if self.late_calibs else {}
+        return {INPUTS_KEY: self.sequence.signature} | late
+
+    def is_met_by(self, control: Mapping[str, Any]) -> bool:
+        """Return whether a batch was enqueued for it."""
+        return self.control.items() <= control.items()
 
 
 def make_build_key(sequence: CalibSequence) -> BatchKey:
@@ -44,21 +75,40 @@ class BuildPlanner:
         timed_out_exposures
             Exposures whose missing detectors are no longer awaited.
         """
-        if self.camera.has_calibration_groups:
-            return find_grouped_sequences(summaries, now=now, timed_out_exposures=timed_out_exposures)
-        announced = list(filter(has_announced_size, summaries))
-        sequences = find_grouped_sequences(announced, now=now, timed_out_exposures=timed_out_exposures)
-        return sequences + find_ungrouped_sequences(
-            summaries, now=now, timed_out_exposures=timed_out_exposures, day_start_offset=self.camera.night_turn
-        )
+        grouped = summaries if self.camera.has_calibration_groups else list(filter(has_announced_size, summaries))
+        sequences = find_grouped_sequences(grouped, now=now, timed_out_exposures=timed_out_exposures)
+        if not self.camera.has_calibration_groups:
+            sequences += find_ungrouped_sequences(
+                summaries, now=now, timed_out_exposures=timed_out_exposures, day_start_offset=self.camera.night_turn
+            )
+
+        revised = [summary for summary in summaries if REVISION_KEY in summary.control]
+        revisions = {summary.exposure: summary.control[REVISION_KEY] for summary in revised}
+        return [
+            replace(sequence, revisions=tuple(revisions.get(exposure_id, 0) for exposure_id in sequence.exposure_ids))
+            for sequence in sequences
+        ]
+
+    def find_need(self, sequence: CalibSequence) -> BuildNeed:
+        """Return what a sequence's build must rest on now."""
+        return BuildNeed(sequence, find_late_calibs(self.results, self.camera, make_build_key(sequence)))
+
+    def read_control(self, build: ExposureSummary) -> Mapping[str, Any]:
+        """Return the ``control`` of a stored build. For one of an earlier release, its results name the inputs."""
+        if INPUTS_KEY in build.control:
+            return build.control
+        inputs = {exposure_id for result in self.results.results_of(build) for exposure_id in result.provenance.inputs}
+        return {INPUTS_KEY: make_digest((exposure_id, 0) for exposure_id in inputs)}
 
     def is_built_on_request(self, sequence: CalibSequence) -> bool:
         """Return whether a request has built a calib from the sequence for every detector, so that no other is needed."""
         night = exposure_id_to_day_obs(sequence.exposure_ids[-1])
+        changes = EnqueuedRawStore(self.results.engine).list_changes(self.camera.name, night)
         built = {
             record.detector
             for record in self.results.calibs(self.camera.name, kind=sequence.kind, state=None, near_night=night)
             if record.is_sound and record.is_requested and not set(record.inputs).isdisjoint(sequence.exposure_ids)
+            if not list_revised_inputs(record, changes)
         }
         return bool(built) and built.issuperset(find_sequence_inputs(self.results, self.camera, sequence).raws)
 
@@ -71,13 +121,13 @@ class BuildPlanner:
         if not (inputs.raws or inputs.unusable_reasons) or find_blocking_reason(self.results, self.camera, sequence):
             return None
         key = make_build_key(sequence)
-        summaries = self.results.summary_versions(self.camera.name, key.exposure_id)
         return inputs.make_batch_spec(
             key,
             load_pipeline(key.pipeline, self.pipelines),
             camera=self.camera.name,
             image_type=sequence.image_type,
-            info=summaries[0].info if summaries else {},
+            info=dict(read_metadata(self.results, self.camera.name, key.exposure_id).info),
+            control={INPUTS_KEY: sequence.signature},
             inputs=sequence.exposure_ids,
             config={key.pipeline: {"valid_from": sequence.valid_from.isoformat()}} if sequence.valid_from else {},
             priority=Priority.BACKLOG if calib_kind(sequence.kind).can_be_deferred else Priority.CURRENT,

@@ -27,7 +27,6 @@ from rapid.errors import (
     StackedImageError,
 )
 from rapid.outside.arrival.compressed_copies import uncompressed_uri
-from rapid.outside.arrival.fingerprint import Fingerprint
 from rapid.outside.arrival.models import Arrival, ExpectedSensors, RawArrived, RawHeader, RawQuarantined, RawVersion
 from rapid.outside.arrival.raw_relation import RawRelation, compare_raws, is_compressed_copy
 
@@ -147,8 +146,7 @@ def _name_file(raw: RawVersion) -> str:
 def _describe_copy(copy: RawVersion, raw: RawVersion) -> ProcessedCopyError:
     """Return the reason why a copy is quarantined."""
     name = format_uri(split_uri(raw.uri)[0])
-    copy_fingerprint, raw_fingerprint = (Fingerprint.from_text(file.fingerprint_text) for file in (copy, raw))
-    if copy_fingerprint and raw_fingerprint and copy_fingerprint.is_smaller_copy_of(raw_fingerprint):
+    if copy.fingerprint and raw.fingerprint and copy.fingerprint.is_smaller_copy_of(raw.fingerprint):
         return SmallerCopyError(f"it is a binned or cropped copy of {name}")
     return ProcessedCopyError(f"it is a processed copy of {name}")
 

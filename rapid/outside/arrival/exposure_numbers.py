@@ -12,6 +12,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 from functools import partial
+from pathlib import Path
 
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera
@@ -20,12 +21,12 @@ from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.identity import has_guessed_counter, has_id_from_time, with_seq_num
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_seq_num
 from rapid.errors import SharedBeginError
-from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.decide import FileKind
-from rapid.outside.arrival.fingerprint import Fingerprint, hash_uri, is_digest_of
+from rapid.outside.arrival.fingerprint import Fingerprint
 from rapid.outside.arrival.inspect_file import inspect_file
-from rapid.outside.arrival.models import RawHeader
-from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore
+from rapid.outside.arrival.models import RawHeader, RawVersion
+from rapid.outside.arrival.raw_relation import RawRelation, compare_raws, is_same_file, restore_version
+from rapid.stores.results.raw_contents import EnqueuedRaws, EnqueuedRawStore, StoredRawVersion
 from rapid.stores.results.store import ResultsStore
 
 EnqueuedRawsReader = Callable[[int], Mapping[int, EnqueuedRaws]]
@@ -78,7 +79,35 @@ class _NumberedRaw:
 
     seq_num: int
     fingerprint: Fingerprint
-    uri_digest: str
+    stored: StoredRawVersion
+
+    def compare(self, raw: GuessedRaw) -> tuple[RawRelation, bool]:
+        """Return how a raw relates to this one, and whether it is in the same file."""
+        current = RawVersion(raw.uri, 0, "", raw.fingerprint.to_text())
+        earlier = restore_version(self.stored, raw.uri_for_seq_num(self.seq_num))
+        return compare_raws(current, earlier), is_same_file(current, earlier)
+
+    def has_become(self, raw: GuessedRaw) -> bool:
+        """Return whether a raw with the same pixels is this one, which may have been moved and corrected."""
+        relation, is_in_place = self.compare(raw)
+        is_dated_alike = raw.fingerprint.begin == self.fingerprint.begin
+        if is_dated_alike and (raw.fingerprint.begin or not raw.fingerprint.is_blank):
+            return True
+        file = split_uri(self.stored.uri)[0]
+        is_gone = file.startswith("/") and not Path(file).exists()
+        return relation.has_same_pixels and (is_in_place or is_gone)
+
+    def rate(self, raw: GuessedRaw) -> int:
+        """Return how surely a raw with other pixels, which starts in the same second, is of this exposure; 0 if not."""
+        relation, is_in_place = self.compare(raw)
+        is_copy = relation in {RawRelation.PROCESSED_COPY, RawRelation.ORIGINAL}
+        is_fast = raw.exposure_time_s < 1.0
+        if raw.fingerprint.begin != self.fingerprint.begin:
+            return int(is_copy and not is_fast)
+        if is_in_place or relation.has_same_pixels:
+            return 3
+        may_share_start = is_fast and "." not in raw.fingerprint.begin  # The camera records only whole seconds.
+        return 2 if is_copy or not may_share_start else 0
 
 
 @dataclass
@@ -87,36 +116,45 @@ class _NightNumbers:
 
     raws_by_seq_num: dict[int, dict[int | None, _NumberedRaw]] = field(default_factory=dict)
     """The raws of each exposure, by detector. There are none if an earlier release has stored no fingerprints."""
-    raws_by_start: dict[str, list[_NumberedRaw]] = field(default_factory=dict)
-    raws_by_pixels: dict[str, _NumberedRaw] = field(default_factory=dict)
+    raws_by_start: dict[str, dict[int, _NumberedRaw]] = field(default_factory=dict)
+    raws_by_pixels: dict[str, dict[int, _NumberedRaw]] = field(default_factory=dict)
 
     def add(self, numbered: _NumberedRaw, detector: int | None) -> None:
-        self.raws_by_seq_num.setdefault(numbered.seq_num, {})[detector] = numbered
-        if numbered.fingerprint.begin:
-            self.raws_by_start.setdefault(numbered.fingerprint.start_second, []).append(numbered)
-        self.raws_by_pixels.setdefault(numbered.fingerprint.pixel_digest, numbered)
+        seq_num, fingerprint = numbered.seq_num, numbered.fingerprint
+        self.raws_by_seq_num.setdefault(seq_num, {})[detector] = numbered
+        if fingerprint.begin:
+            self.raws_by_start.setdefault(fingerprint.start_second, {}).setdefault(seq_num, numbered)
+        self.raws_by_pixels.setdefault(fingerprint.pixel_digest, {})[seq_num] = numbered
 
     def find(self, raw: GuessedRaw) -> int | None:
         """Return the number of a raw's exposure; None if it needs an unused one."""
-        holders = self.raws_by_seq_num.get(raw.own_seq_num)
-        is_unknown = holders == {} and raw.fingerprint.begin
-        if is_unknown or (raw.is_counted and (not holders or any(_has_start_of(one, raw) for one in holders.values()))):
+        fingerprint, holders = raw.fingerprint, self.raws_by_seq_num.get(raw.own_seq_num)
+        is_unknown = holders == {} and fingerprint.begin
+        fits_counter = not holders or any(one.fingerprint.has_start_of(fingerprint) for one in holders.values())
+        if is_unknown or (raw.is_counted and fits_counter):
             return raw.own_seq_num
 
-        twin = self.raws_by_pixels.get(raw.fingerprint.pixel_digest)
-        is_same_file = twin and is_digest_of(twin.uri_digest, raw.uri_for_seq_num(twin.seq_num))
-        if is_same_file or not raw.fingerprint.begin:  # The start in its header may have been corrected.
-            return twin.seq_num if twin else None
+        twins = self.raws_by_pixels.get(fingerprint.pixel_digest, {}).values()
+        for twin in sorted(twins, key=lambda twin: twin.fingerprint.begin != fingerprint.begin):
+            if twin.has_become(raw):
+                return twin.seq_num
         if raw.detector is not None:
             return self._find_in_mosaic(raw)
-        return _find_seq_num(self.raws_by_start.get(raw.fingerprint.start_second, []), raw)
+
+        of_second = self.raws_by_start.get(fingerprint.start_second, {}).values()
+        best = max(of_second, key=lambda other: other.rate(raw), default=None)
+        return best.seq_num if best and best.rate(raw) else None
 
     def _find_in_mosaic(self, raw: GuessedRaw) -> int | None:
         """Return the exposure with the nearest start, unless it has another raw of this detector."""
         start, gaps_s = datetime.fromisoformat(raw.fingerprint.begin), {}
         for seq_num, raws in self.raws_by_seq_num.items():
             other = raws.get(raw.detector) or next(iter(raws.values()), None)
-            if other and other.fingerprint.begin and (raw.detector not in raws or _has_start_of(other, raw)):
+            if (
+                other
+                and other.fingerprint.begin
+                and (raw.detector not in raws or other.fingerprint.has_start_of(raw.fingerprint))
+            ):
                 gaps_s[seq_num] = abs(datetime.fromisoformat(other.fingerprint.begin) - start).total_seconds()
 
         tolerance_s = max(MIN_START_TOLERANCE_S, raw.exposure_time_s / 2)
@@ -125,13 +163,9 @@ class _NightNumbers:
     def find_unused(self, raw: GuessedRaw) -> int | None:
         """Return an unused number. After a counter has restarted, that follows those of all earlier exposures."""
         earlier = (raws for second, raws in self.raws_by_start.items() if second < raw.fingerprint.start_second)
-        first = max([raw.own_seq_num, *(other.seq_num for raws in earlier if raw.is_counted for other in raws)])
+        first = max([raw.own_seq_num, *(seq_num for raws in earlier if raw.is_counted for seq_num in raws)])
         candidates = (number % N_SEQ_NUMS for number in range(first, first + N_SEQ_NUMS))
         return next((number for number in candidates if number not in self.raws_by_seq_num), None)
-
-
-def _has_start_of(other: _NumberedRaw, raw: GuessedRaw) -> bool:
-    return other.fingerprint.start_second == raw.fingerprint.start_second != ""
 
 
 def make_enqueued_raws_reader(results: ResultsStore, camera: Camera) -> EnqueuedRawsReader:
@@ -197,8 +231,8 @@ class SequenceNumberAssigner:
         night = self._night(raw.day_obs)
         if (seq_num := night.find(raw)) is None and (seq_num := night.find_unused(raw)) is None:
             raise SharedBeginError(f"all {N_SEQ_NUMS} sequence numbers of the night are in use")
-        if raw.detector not in night.raws_by_seq_num.get(seq_num, {}):
-            night.add(_NumberedRaw(seq_num, raw.fingerprint, hash_uri(split_uri(raw.uri)[0])), raw.detector)
+        stored = StoredRawVersion(0, "", raw.fingerprint.to_text(), uri=raw.uri)
+        night.add(_NumberedRaw(seq_num, raw.fingerprint, stored), raw.detector)
         return seq_num
 
     def resolve_uri(self, path: str) -> str:
@@ -223,26 +257,5 @@ class SequenceNumberAssigner:
             night.raws_by_seq_num[seq_num] = {}
             for key, stored in enqueued_raws.contents.items():
                 if key.isdecimal() and (fingerprint := Fingerprint.from_text(stored.fingerprint)):
-                    night.add(_NumberedRaw(seq_num, fingerprint, stored.uri_digest), int(key))
+                    night.add(_NumberedRaw(seq_num, fingerprint, stored), int(key))
         return night
-
-
-def _find_seq_num(raws_of_second: list[_NumberedRaw], raw: GuessedRaw) -> int | None:
-    """Return the sequence number of a frame's exposure among raws that start in the same second; None if it is new."""
-    fingerprint = raw.fingerprint
-    raws_with_same_start = [other for other in raws_of_second if other.fingerprint.begin == fingerprint.begin]
-    for other in raws_with_same_start:
-        uncompressed = uncompressed_uri(raw.uri_for_seq_num(other.seq_num))
-        is_same_file = any(
-            is_digest_of(other.uri_digest, uri) for uri in (uncompressed, *compressed_uris(uncompressed))
-        )
-        if is_same_file or other.fingerprint.pixel_digest == fingerprint.pixel_digest:
-            return other.seq_num
-    # If the camera records only whole seconds, different exposures shorter than a second can have the same start time.
-    may_share_start = "." not in fingerprint.begin and raw.exposure_time_s < 1.0
-    # Some programs cut the fraction of the second from the start of a processed copy.
-    for other in raws_with_same_start if raw.exposure_time_s < 1.0 else raws_with_same_start or raws_of_second:
-        is_copy = other.fingerprint.n_processing_indications != fingerprint.n_processing_indications
-        if is_copy or (raws_with_same_start and not may_share_start):
-            return other.seq_num
-    return None

@@ -1,5 +1,7 @@
 """Fingerprint a raw file from samples of its bytes, to distinguish new pixels, a header update and a processed copy."""
 
+import math
+import zlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from hashlib import blake2b
@@ -11,6 +13,9 @@ from rapid.definitions.exposure.models import ExposureInfo
 N_PIXEL_SAMPLES = 16
 SAMPLE_BYTES = 8 * 1024
 """Size of one sample [bytes]. Whole files take too long to read, and noise makes every sample differ between exposures."""
+
+MAX_BLANK_BITS = 1.0
+"""Information in each pixel up to which an image has no noise [bit]. Noise of half a count has more."""
 
 _RESULT_AFFECTING_FIELDS = {
     "image_type", "physical_filter", "exposure_time_s", "object_name", "program", "begin", "readout_mode", "requirements",
@@ -38,6 +43,8 @@ class Fingerprint:
         the raws that they processed.
     n_pixels
         Number of pixels in the file's images; 0 if it is unknown.
+    is_blank
+        Whether the image has no noise, as when it is saturated or empty. Other exposures can then have the same pixels.
     """
 
     pixel_digest: str
@@ -46,6 +53,7 @@ class Fingerprint:
     header_digest: str
     end_bytes_digest: str = field(default="", compare=False)
     n_pixels: int = field(default=0, compare=False)
+    is_blank: bool = field(default=False, compare=False)
 
     @classmethod
     def from_samples(
@@ -55,9 +63,12 @@ class Fingerprint:
         n_processing_indications: int,
         *,
         end_bytes: bytes,
-        n_pixels: int,
+        images: Sequence[Hdu],
     ) -> "Fingerprint":
         """Return the fingerprint of a raw."""
+        n_pixels = sum(math.prod(image.axis_lengths) for image in images)
+        bits_per_pixel = 8 * sum(image.data_length for image in images) / max(n_pixels, 1)
+        information = (bits_per_pixel * len(zlib.compress(sample)) / max(len(sample), 1) for sample in samples)
         return cls(
             blake2b(b"".join(samples), digest_size=12).hexdigest(),
             n_processing_indications,
@@ -65,31 +76,36 @@ class Fingerprint:
             blake2b(info.model_dump_json(include=_RESULT_AFFECTING_FIELDS).encode(), digest_size=4).hexdigest(),
             hash_end_bytes(end_bytes),
             n_pixels,
+            is_blank=bool(images) and all(bits < MAX_BLANK_BITS for bits in information),
         )
 
     @classmethod
     def from_text(cls, text: str) -> "Fingerprint | None":
         """Parse the output of `to_text`. Return None for other text, as stored for S3 objects and by earlier releases."""
         parts = text.split("|")
-        if len(parts) not in {4, 5, 6}:
+        if len(parts) not in {4, 5, 6, 7}:
             return None
-        pixel_digest, n_indications, begin, header_digest, end_bytes_digest, n_pixels = [*parts, "", ""][:6]
-        return cls(pixel_digest, int(n_indications), begin, header_digest, end_bytes_digest, int(n_pixels or 0))
+        pixels, n_indications, begin, header, end_bytes, n_pixels, blank = [*parts, "", "", ""][:7]
+        return cls(pixels, int(n_indications), begin, header, end_bytes, int(n_pixels or 0), is_blank=bool(blank))
 
     @property
     def start_second(self) -> str:
-        """The start without its fraction of a second, which some programs cut from a processed copy."""
+        """The start without its fraction of a second."""
         return self.begin.partition(".")[0]
+
+    def has_start_of(self, other: "Fingerprint") -> bool:
+        """Return whether two raws start in the same second. Some programs cut or round the fraction in a copy."""
+        return self.start_second == other.start_second != ""
 
     def is_smaller_copy_of(self, other: "Fingerprint") -> bool:
         """Return whether this is a binned or cropped copy: same start time, equally processed, but with fewer pixels."""
-        is_same_exposure = bool(self.begin) and self.begin == other.begin
         is_equally_processed = self.n_processing_indications == other.n_processing_indications
-        return is_same_exposure and is_equally_processed and 0 < self.n_pixels < other.n_pixels
+        return self.has_start_of(other) and is_equally_processed and 0 < self.n_pixels < other.n_pixels
 
     def to_text(self) -> str:
         """Return the fingerprint as it is stored."""
-        return "|".join(map(str, vars(self).values()))
+        *values, is_blank = vars(self).values()
+        return "|".join(map(str, values)) + ("|blank" if is_blank else "")
 
 
 def is_same_content(fingerprint_text: str, other_text: str) -> bool:

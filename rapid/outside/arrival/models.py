@@ -57,6 +57,10 @@ class RawHeader:
         """Return whether its id comes from its start, or from a counter that may restart."""
         return has_id_from_time(self.info, camera) or has_guessed_counter(self.header, camera, parse_raw_name(self.uri))
 
+    def make_version(self, uri: str) -> "RawVersion":
+        """Return a version that has only its fingerprint, for a comparison of the content."""
+        return RawVersion(uri, 0, "", self.fingerprint.to_text() if self.fingerprint else "")
+
     def with_stand_in_id(self, day_obs: int, seq_num: int) -> "RawHeader":
         """Return the raw with an assigned observing day and sequence number, also in its URI and its parts."""
         return replace(
@@ -92,6 +96,11 @@ class RawVersion:
     size_bytes: int
     mtime_or_etag: str
     fingerprint_text: str = ""
+
+    @property
+    def fingerprint(self) -> Fingerprint | None:
+        """Its fingerprint, if that describes its pixels."""
+        return Fingerprint.from_text(self.fingerprint_text)
 
 
 class _ArrivalMessage(FrozenModel):
@@ -141,10 +150,11 @@ class RawQuarantined(_ArrivalMessage):
 
 
 class HeaderCorrected(_ArrivalMessage):
-    """A raw that arrived with the header of its exposure was read after all, because the exposure's CCDs disagree."""
+    """A raw counts again: its own header was read because the CCDs disagree, or the file that it copies is gone."""
 
     exposure_id: int
     header: SkipValidation[RawHeader] = Field(exclude=True, repr=False)
+    content: SkipValidation[RawVersion | None] = Field(default=None, exclude=True, repr=False)
 
 
 Arrival = RawArrived | ExpectedSensors | RawQuarantined | HeaderCorrected

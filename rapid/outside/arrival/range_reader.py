@@ -221,7 +221,6 @@ def _read_header(
     end_bytes = data[:END_BYTES] + data[-END_BYTES:]
     # For formats other than FITS the position of the pixels is unknown, so sample the file's first and last bytes.
     samples = sample_pixels(data.__getitem__, metadata.images) or [end_bytes]
-    n_pixels = sum(math.prod(image.axis_lengths) for image in metadata.images)
     return replace(
         raw,
         fingerprint=Fingerprint.from_samples(
@@ -229,7 +228,7 @@ def _read_header(
             metadata.info,
             count_processing_indications(metadata.header, uri),
             end_bytes=end_bytes,
-            n_pixels=n_pixels,
+            images=metadata.images,
         ),
         has_unwritten_pixels=bool(metadata.images)
         and not has_rubin_headers(raw_camera)

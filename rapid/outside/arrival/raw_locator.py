@@ -28,14 +28,14 @@ from rapid.outside.arrival.bucket import has_object
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner, make_enqueued_raws_reader
-from rapid.outside.arrival.fingerprint import Fingerprint, hash_end_bytes, is_same_content
+from rapid.outside.arrival.fingerprint import hash_end_bytes, is_same_content
 from rapid.outside.arrival.inspect_file import inspect_file, read_stat_signature
 from rapid.outside.arrival.link_folders import find_link_folder
 from rapid.outside.arrival.listing import ExposureRaws, RawListing
-from rapid.outside.arrival.models import RawHeader, RawVersion
+from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.newest_first import NewestFirstFileIterator
 from rapid.outside.arrival.range_reader import END_BYTES
-from rapid.outside.arrival.raw_relation import compare_raws, restore_version
+from rapid.outside.arrival.raw_relation import RawRelation, compare_raws, restore_version
 from rapid.outside.arrival.source import open_source, read_raw, read_whole_file, select_detector
 from rapid.stores.products.s3 import is_s3_uri
 from rapid.stores.products.store import url_to_path
@@ -282,13 +282,11 @@ class RawLocator:
         """Return whether a file has the image of a raw; None if only a checksum can tell."""
         if raw.detector not in {part.info.detector for part in header.parts or (header,)}:
             return False
-        found = RawVersion(raw.uri_in(file), 0, "", header.fingerprint.to_text() if header.fingerprint else "")
+        found = header.make_version(raw.uri_in(file))
         stored = raw.version and restore_version(raw.version, raw.uri, default_uri=raw.uri)
-        if stored and header.fingerprint and (fingerprint := Fingerprint.from_text(stored.fingerprint_text)):
-            # Blank frames have equal pixels. The same bytes give another start after the camera's time zone is corrected.
-            has_same_ends = header.fingerprint.end_bytes_digest == fingerprint.end_bytes_digest
-            is_same_exposure = has_same_ends or header.fingerprint.begin == fingerprint.begin
-            return is_same_exposure and compare_raws(found, stored).has_same_pixels
+        if stored and stored.fingerprint and found.fingerprint:
+            relation = compare_raws(found, stored)
+            return relation.has_same_pixels and relation is not RawRelation.REDATED  # That may give it another id.
 
         if stored and is_same_content(found.fingerprint_text, stored.fingerprint_text):
             return True

@@ -1,4 +1,4 @@
-"""Say how two raws relate. The watchers, the head's record and the search for a job's raw all ask `compare_raws`."""
+"""Say how two raws relate. The numbering, the watchers, the head and the search for a raw all ask `compare_raws`."""
 
 from enum import StrEnum
 
@@ -18,7 +18,9 @@ class RawRelation(StrEnum):
     TOUCHED = "touched"
     """The same image in the same file, which was written again, for example with an astrometric solution."""
     HEADER_UPDATE = "header_update"
-    """The same file and pixels, with other header values on which the results depend."""
+    """The same image in any file, with other header values on which the results depend."""
+    REDATED = "redated"
+    """A header update that has changed the start."""
     PROCESSED_COPY = "processed_copy"
     """The earlier raw after another program has calibrated, binned or cropped it, in its place or in another file."""
     ORIGINAL = "original"
@@ -31,27 +33,29 @@ class RawRelation(StrEnum):
     @property
     def has_same_pixels(self) -> bool:
         """Whether both have the same image."""
-        return self in {RawRelation.DUPLICATE, RawRelation.TOUCHED, RawRelation.HEADER_UPDATE}
+        return self in {RawRelation.DUPLICATE, RawRelation.TOUCHED, RawRelation.HEADER_UPDATE, RawRelation.REDATED}
 
     @property
     def outdates_results(self) -> bool:
         """Whether the results of the earlier raw must be made again."""
-        return self in {RawRelation.HEADER_UPDATE, RawRelation.ORIGINAL, RawRelation.REPLACEMENT}
+        return self in {RawRelation.HEADER_UPDATE, RawRelation.REDATED, RawRelation.ORIGINAL, RawRelation.REPLACEMENT}
 
 
 def compare_raws(current: RawVersion, previous: RawVersion | None) -> RawRelation:
     """Return the relation of a raw to an earlier one. Without fingerprints, the sizes and times of the files decide."""
     if previous is None:
         return RawRelation.NEW
+    new, old = current.fingerprint, previous.fingerprint
+    is_same_uri = is_same_file(current, previous)
     if is_compressed_copy(current, previous) or is_compressed_copy(previous, current):
-        return RawRelation.DUPLICATE
-    if relation := _compare_fingerprints(current, previous):
+        is_corrected = new and old and new.header_digest != old.header_digest
+        return RawRelation.HEADER_UPDATE if is_corrected else RawRelation.DUPLICATE
+    if new and old and new != old and (relation := _compare_fingerprints(new, old, is_same_uri=is_same_uri)):
         return relation
 
-    is_same_uri = _is_same_file(current, previous)
     has_same_size = current.size_bytes == previous.size_bytes
     is_unchanged = has_same_size and current.mtime_or_etag == previous.mtime_or_etag
-    if is_unchanged and not _are_known(current, previous):
+    if is_unchanged and not (new and old):
         return RawRelation.DUPLICATE
     if is_same_content(current.fingerprint_text, previous.fingerprint_text):
         return RawRelation.TOUCHED if is_same_uri and not is_unchanged else RawRelation.DUPLICATE
@@ -64,32 +68,28 @@ def compare_raws(current: RawVersion, previous: RawVersion | None) -> RawRelatio
 
 
 def restore_version(stored: StoredRawVersion, similar_uri: str, *, default_uri: str = "") -> RawVersion:
-    """Return a recorded raw. Only a digest of its URI is stored, which is compared with the forms of a similar one."""
+    """Return a recorded raw. If only a digest of its URI is stored, that is compared with the forms of a similar one."""
     plain = uncompressed_uri(similar_uri)
-    candidates = (similar_uri, plain, *compressed_uris(plain))
-    uri = next((candidate for candidate in candidates if is_digest_of(stored.uri_digest, candidate)), default_uri)
+    candidates = (uri for uri in (similar_uri, plain, *compressed_uris(plain)) if is_digest_of(stored.uri_digest, uri))
+    uri = stored.uri or next(candidates, default_uri)
     return RawVersion(uri, stored.size_bytes, stored.version_tag, stored.fingerprint)
 
 
-def _is_same_file(current: RawVersion, previous: RawVersion) -> bool:
+def is_same_file(current: RawVersion, previous: RawVersion) -> bool:
+    """Return whether two raws have the same path or URL."""
     return split_uri(current.uri)[0] == split_uri(previous.uri)[0]
 
 
-def _are_known(*versions: RawVersion) -> bool:
-    """Return whether fingerprints describe the pixels of some raws."""
-    return all(Fingerprint.from_text(version.fingerprint_text) for version in versions)
-
-
-def _compare_fingerprints(current: RawVersion, previous: RawVersion) -> RawRelation | None:
-    """Classify a raw as a copy or a header update. Return None if the fingerprints do not decide it."""
-    new, old = Fingerprint.from_text(current.fingerprint_text), Fingerprint.from_text(previous.fingerprint_text)
-    if new is None or old is None or new == old:
-        return None
-    is_same_uri = _is_same_file(current, previous)
+def _compare_fingerprints(new: Fingerprint, old: Fingerprint, *, is_same_uri: bool) -> RawRelation | None:
+    """Classify a raw as a copy or a header update. Return None if two different fingerprints do not decide it."""
     if new.pixel_digest == old.pixel_digest:
-        is_header_update = is_same_uri and new.header_digest != old.header_digest
-        return RawRelation.HEADER_UPDATE if is_header_update else RawRelation.DUPLICATE
-    if is_same_uri and new.start_second != old.start_second:
+        if new.header_digest == old.header_digest:
+            return RawRelation.DUPLICATE
+        # The same bytes give another start after the camera's time zone is corrected.
+        if new.has_start_of(old) or not (new.begin or old.begin) or new.end_bytes_digest == old.end_bytes_digest:
+            return RawRelation.HEADER_UPDATE
+        return None if new.is_blank or old.is_blank else RawRelation.REDATED
+    if is_same_uri and (new.begin or old.begin) and not new.has_start_of(old):
         return None
 
     if new.is_smaller_copy_of(old) or new.n_processing_indications > old.n_processing_indications:
@@ -105,9 +105,13 @@ def is_compressed_copy(compressed: RawVersion, plain: RawVersion) -> bool:
     if name == plain_name or uncompressed_uri(name) != plain_name:
         return False
 
-    copy, original = Fingerprint.from_text(compressed.fingerprint_text), Fingerprint.from_text(plain.fingerprint_text)
-    if copy and original and original.begin:
-        return copy.begin == original.begin and copy.n_processing_indications <= original.n_processing_indications
+    copy, original = compressed.fingerprint, plain.fingerprint
+    if copy and original:
+        is_smaller = copy.is_smaller_copy_of(original) or original.is_smaller_copy_of(copy)
+        if is_smaller or copy.n_processing_indications != original.n_processing_indications:
+            return False
+        if original.begin:
+            return copy.has_start_of(original)
     is_beside = uncompressed_uri(compressed.uri) == plain.uri
     return is_beside and not _is_older(compressed.mtime_or_etag, plain.mtime_or_etag)
 

@@ -74,6 +74,7 @@ class _Fit(NamedTuple):
 _ADVANTAGES = {
     "yields_to_import": Reason("imported", "is from the observatory"),
     "removes_only_offset": Reason("exposure_time", "has a more suitable exposure time"),
+    "has_other_temperature": Reason("temperature", "is closer in temperature"),
     "telescope_tier": Reason("telescope", "agrees better in the name or the focal length of the telescope"),
     "time_tier": Reason("exposure_time", "has a more suitable exposure time"),
     "temperature_tier": Reason("temperature", "is closer in temperature"),
@@ -145,6 +146,10 @@ def list_candidates(records: Sequence[CalibRecord], need: CalibNeed) -> list[Cal
         others += [fit for fit in rated if not fit.rank.is_old][:1]
     if need.kind == "flat":
         others += nsmallest(1, rated, key=attrgetter("rank.age_days"))
+    if need.kind == "dark" and need.exposure.sensor_temperature_c is None:  # The sensor may have cooled in between.
+        of_night = [fit for fit in rated if fit.rank.tier <= default.rank.tier and not fit.rank.age_days]
+        for is_later in (False, True):
+            others += [fit for fit in of_night if fit.rank.is_later is is_later][:1]
     closer = [fit for fit in rated if fit.rank.current_mismatch < default.rank.current_mismatch - MIN_CURRENT_GAIN]
     others += nsmallest(N_RECENT_CANDIDATES, closer, key=lambda fit: round(fit.rank.current_mismatch, 1))
     return list({fit.used.calib_id: fit.used for fit in (default, *others)}.values())
@@ -183,7 +188,7 @@ def find_in_use(records: Iterable[CalibRecord], at: datetime, camera: Camera | N
 
 def find_rivals(records: Sequence[CalibRecord], need: CalibNeed) -> Rivals:
     """Return the rivals of a master whose inputs were taken like the exposure."""
-    ranked, _ = _sort_by_fit(records, need)
+    ranked = [fit for fit in _sort_by_fit(records, need)[0] if not fit.rank.has_other_temperature]
     confirmed = [fit for fit in ranked if fit.record.standing is not Standing.UNCONFIRMED]
     if not confirmed:
         return Rivals()

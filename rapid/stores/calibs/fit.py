@@ -84,6 +84,7 @@ class Rank(NamedTuple):
     yields_to_import: bool = False
     is_unrated: bool = False
     removes_only_offset: bool = False
+    has_other_temperature: bool = False
     telescope_tier: int = 0
     time_tier: int = 0
     temperature_tier: int = 0
@@ -178,7 +179,8 @@ def _compare_dark(need: CalibNeed, conditions: CalibConditions, wanted: CalibCon
     """Return why a dark cannot be applied.
 
     Without a master bias, a dark that includes the bias is subtracted as it is. A shorter one then removes at least the
-    offset. A longer one would remove too much, which only a flat is bright enough to tolerate.
+    offset. A longer one would remove too much, which only a flat is bright enough to tolerate. A dark of another
+    temperature still removes a part of the dark current, and an image of the sky can tell whether that helps.
     """
     if wanted.dark_time_s is None:
         return Reason("exposure_time", "the exposure time is unknown")
@@ -189,11 +191,17 @@ def _compare_dark(need: CalibNeed, conditions: CalibConditions, wanted: CalibCon
         return Reason("exposure_time", f"scaling it {times} would add too much noise")
     if not can_be_scaled and scale < 1.0 - TIME_TOLERANCE and not is_flat:
         return Reason("exposure_time", f"without a master bias it cannot be scaled {times}")
-    is_offset = (conditions.dark_time_s or 0.0) <= MAX_FLAT_DARK_TIME_S and (is_flat or scale > MAX_DARK_SCALE)
-    if abs(conditions.measure_warming_c(wanted)) > MAX_TEMPERATURE_DIFFERENCE_C and not is_offset:
+    is_harmful = conditions.measure_warming_c(wanted) >= DARK_DOUBLING_C or not need.shows_sky
+    if is_harmful and _has_other_temperature(need, conditions, wanted):
         temperatures = f"{conditions.temperature_c:.0f} °C, and the exposure at {wanted.temperature_c:.0f} °C"
         return Reason("temperature", f"it was taken at a sensor temperature of {temperatures}")
     return None
+
+
+def _has_other_temperature(need: CalibNeed, conditions: CalibConditions, wanted: CalibConditions) -> bool:
+    is_scaled_up = need.exposure.image_type == "flat" or _dark_scale(conditions, wanted) > MAX_DARK_SCALE
+    is_offset = (conditions.dark_time_s or 0.0) <= MAX_FLAT_DARK_TIME_S and is_scaled_up
+    return abs(conditions.measure_warming_c(wanted)) > MAX_TEMPERATURE_DIFFERENCE_C and not is_offset
 
 
 def rank_fit(record: CalibRecord, need: CalibNeed, wanted: CalibConditions, *, is_newest: bool) -> Rank:
@@ -220,6 +228,7 @@ def rank_fit(record: CalibRecord, need: CalibNeed, wanted: CalibConditions, *, i
         return rank
     warming_c = conditions.measure_warming_c(wanted)
     rank = rank._replace(
+        has_other_temperature=_has_other_temperature(need, conditions, wanted),
         temperature_tier=int(abs(warming_c) // TEMPERATURE_TIER_C),
         current_mismatch=abs(2 ** (warming_c / DARK_DOUBLING_C) - 1),
     )

@@ -115,6 +115,7 @@ class BuildOutcome:
     taken_at: datetime | None
     build_exposure: int
     is_requested: bool
+    input_revisions: dict[int, int]
 
 
 @dataclass(frozen=True)

@@ -4,6 +4,9 @@ from sqlalchemy import BigInteger, Column, DateTime, Index, Integer, String, Tex
 
 from rapid.stores.results.schema import camera_table
 
+SYSTEM_AUTHOR = "Rapid Analysis"
+"""The author of the entries in the night log that no person has written."""
+
 night_log = camera_table(
     "night_log",
     Column("day_obs", Integer, nullable=False),

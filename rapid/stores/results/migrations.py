@@ -26,6 +26,7 @@ from rapid.stores.results.calib_uses import record_calib_origin, record_result_u
 from rapid.stores.results.changes_schema import NIGHT_KEY_COLUMNS, SUMMARY_KEY_COLUMNS, night_change, summary_change
 from rapid.stores.results.damaged_rows import read_results
 from rapid.stores.results.models import CalibRecord, CalibState, Provenance
+from rapid.stores.results.raw_contents import index_pixels
 from rapid.stores.results.sql import cast_to_text
 from rapid.stores.results.trend_schema import TRENDED_IMAGE_TYPES, trend_pending
 
@@ -70,6 +71,7 @@ ADDITIONS: Mapping[str, Callable[[sa.Connection], None] | None] = {
     "trials of calibs": None,
     "expired details": None,
     "revisions of raws, and due batches": None,
+    "pixels of raws": index_pixels,
 }
 """Tables and columns that were added after revision `NEWEST_REVISION`, by a name for each change, oldest first.
 

@@ -433,6 +433,10 @@ class CalibRecord(Model):
     butler_dataset: str | None = Field(default=None, description="Id of the dataset from which it was imported.")
     replaces: str | None = Field(default=None, description="The bad calib in whose place this copy was registered.")
     bad_input: str | None = Field(default=None, description="The bad calib or exposure for which it is withdrawn.")
+    input_revisions: dict[int, int] | None = Field(
+        default=None, description="The revision of each input whose raw was corrected; None if that is not recorded."
+    )
+    has_lost_series: bool = Field(default=False, description="Whether it was withdrawn because its series has changed.")
 
     @model_validator(mode="before")
     @classmethod
@@ -489,6 +493,7 @@ class CalibRecord(Model):
     def with_decision(self, state: CalibState, reason: str, *, standing: Standing = Standing.DECIDED) -> "CalibRecord":
         """Return the calib in a state that replaces the outcome of its admission."""
         changes: dict[str, Any] = {"state": state, "state_reason": reason, "bad_input": None}
+        changes["has_lost_series"] = self.has_lost_series and state is CalibState.WITHDRAWN
         if self.admission is not None:
             changes["admission"] = self.admission.model_copy(update={"standing": standing})
         if self.standing is Standing.SPARE:

@@ -9,7 +9,7 @@ import sqlalchemy as sa
 
 from rapid.base.text.stored_records import read_record
 from rapid.stores.results.raw_changes import REVISION_KEY, RawChanges
-from rapid.stores.results.schema import exposure_summary, raw_contents
+from rapid.stores.results.schema import detector_result, exposure_summary, raw_contents
 from rapid.stores.results.sql import SqlStore, match_night, upsert
 from rapid.stores.results.withdrawal import Withdrawal
 
@@ -33,6 +33,8 @@ class StoredRawVersion:
         A hash of its URI.
     start
         The start of the exposure in its header [TAI].
+    uri
+        Where it was last seen; empty if it has no fingerprint, or an earlier release has recorded it.
     """
 
     size_bytes: int
@@ -40,6 +42,7 @@ class StoredRawVersion:
     fingerprint: str = ""
     uri_digest: str = ""
     start: datetime | None = None
+    uri: str = ""
 
 
 @dataclass(frozen=True)
@@ -58,18 +61,24 @@ class EnqueuedRaws:
     contents: dict[str, StoredRawVersion] = field(default_factory=dict)
     changes: RawChanges = field(default_factory=RawChanges)
 
+    @property
+    def pixel_digest(self) -> str | None:
+        """The digest of the first raw's pixels, by which the exposure is found after a correction has changed its id."""
+        fingerprint = self.contents[min(self.contents)].fingerprint if self.contents else ""
+        return fingerprint.partition("|")[0] if "|" in fingerprint else None
+
     def is_current(self, key: str) -> bool:
         """Return whether a raw is not known to be of an earlier take."""
         return key not in self.contents or self.changes.belongs_to_current_take(self.contents[key].start)
 
 
 def _row_to_raws(row: Any) -> EnqueuedRaws:
-    contents, starts = {}, row.document.get("starts", {})
+    contents, starts, uris = {}, row.document.get("starts", {}), row.document.get("uris", {})
     for key, values in row.document["raws"].items():
         version = StoredRawVersion(*values)
         # Earlier releases have the start only as the third part of a fingerprint.
         start = starts.get(key) or "".join(version.fingerprint.split("|")[2:3])
-        contents[key] = replace(version, start=datetime.fromisoformat(start) if start else None)
+        contents[key] = replace(version, start=datetime.fromisoformat(start) if start else None, uri=uris.get(key, ""))
     return EnqueuedRaws(frozenset(row.document["pipelines"]), contents, read_record(RawChanges, row.changes or {}))
 
 
@@ -79,7 +88,18 @@ def _make_document(raws: EnqueuedRaws) -> dict[str, Any]:
         "pipelines": sorted(raws.pipelines),
         "raws": {key: [raw.size_bytes, raw.version_tag, raw.fingerprint, raw.uri_digest] for key, raw in versions},
         "starts": {key: raw.start.isoformat() for key, raw in versions if raw.start and not raw.fingerprint},
+        "uris": {key: raw.uri for key, raw in versions if raw.uri},
     }
+
+
+def index_pixels(connection: sa.Connection) -> None:
+    """Fill the column ``pixel_digest`` of the records that earlier releases have written."""
+    has_fingerprint = sa.cast(_COLUMNS.document, sa.Text).contains("|")
+    rows = connection.execute(sa.select(raw_contents).where(has_fingerprint))
+    for camera, exposure, digest in [(row.camera, row.exposure, _row_to_raws(row).pixel_digest) for row in rows]:
+        connection.execute(
+            raw_contents.update().filter_by(camera=camera, exposure=exposure).values(pixel_digest=digest)
+        )
 
 
 class EnqueuedRawStore(SqlStore):
@@ -90,15 +110,55 @@ class EnqueuedRawStore(SqlStore):
         rows = self._fetch(_OF_EXPOSURE, {"camera": camera, "exposure": exposure})
         return _row_to_raws(rows[0]) if rows else EnqueuedRaws()
 
+    def get_with_uris(self, camera: str, exposure: int) -> EnqueuedRaws:
+        """Return the same as `get`. Where an earlier release has recorded no URI, that of the raw's result stands in."""
+        raws = self.get(camera, exposure)
+        if lacking := {key for key, raw in raws.contents.items() if raw.fingerprint and not raw.uri}:
+            columns = detector_result.c
+            uris = sa.select(columns.detector, columns.document["provenance", "raw"].as_string())
+            rows = self._fetch(
+                uris.filter_by(camera=camera, exposure=exposure).where(columns.pipeline.in_(raws.pipelines))
+            )
+            for detector, uri in rows:
+                if (key := str(detector)) in lacking:
+                    raws.contents[key] = replace(raws.contents[key], uri=uri)
+        return raws
+
+    def find_by_pixels(self, camera: str, pixel_digest: str) -> list[int]:
+        """Return the exposures with a `EnqueuedRaws.pixel_digest`."""
+        rows = self._fetch(sa.select(_COLUMNS.camera, _COLUMNS.exposure).filter_by(pixel_digest=pixel_digest))
+        return [row.exposure for row in rows if row.camera == camera]  # SQLite would choose the index of cameras.
+
+    def list_changes(self, camera: str, day_obs: int) -> dict[int, RawChanges]:
+        """Return the changes of those exposures of a night that have any."""
+        statement = sa.select(_COLUMNS.exposure, _COLUMNS.changes).filter_by(camera=camera)
+        rows = self._fetch(statement.where(match_night(_COLUMNS.exposure, day_obs)))
+        return {row.exposure: read_record(RawChanges, row.changes) for row in rows if row.changes}
+
     def of_night(self, camera: str, day_obs: int) -> dict[int, EnqueuedRaws]:
         """Return the enqueued raws of an observing day, by exposure id."""
         statement = sa.select(raw_contents).where(_COLUMNS.camera == camera, match_night(_COLUMNS.exposure, day_obs))
         return {row.exposure: _row_to_raws(row) for row in self._fetch(statement)}
 
-    def put(self, camera: str, exposure: int, raws: EnqueuedRaws, *, withdrawn_detectors: Collection[int] = ()) -> None:
-        """Write the record of an exposure. Delete the results of retired pipelines, and those of an earlier take."""
+    def put(
+        self,
+        camera: str,
+        exposure: int,
+        raws: EnqueuedRaws,
+        *,
+        withdrawn_detectors: Collection[int] = (),
+        successor: int | None = None,
+    ) -> None:
+        """Write the record of an exposure. Delete the results of retired pipelines, and those of an earlier take.
+
+        Parameters
+        ----------
+        successor
+            The exposure that has its raws now, and gets what observers have said about it.
+        """
         changes = raws.changes.model_dump(mode="json", exclude_defaults=True)
         row = {"camera": camera, "exposure": exposure, "document": _make_document(raws), "changes": changes}
+        row["pixel_digest"] = raws.pixel_digest
         with self._begin("cannot write raw_contents") as connection:
             if changes:
                 self._lock(connection, exposure)  # The writers of summaries take this lock before that of the row.
@@ -109,6 +169,8 @@ class EnqueuedRawStore(SqlStore):
                 withdrawal.delete_detectors(raws.pipelines, withdrawn_detectors)
             for pipeline in raws.changes.retired:
                 withdrawal.delete_pipeline(pipeline)
+            if successor is not None:
+                withdrawal.hand_over(successor)
 
     def complete_pipelines(self, camera: str, exposure: int, *, revision: int = 0) -> frozenset[str]:
         """Return the pipelines with a complete prompt summary of a revision of an exposure's raws."""

@@ -71,6 +71,12 @@ STANDING = sa.func.coalesce(
 """`CalibRecord.standing` as a column of a query."""
 
 
+LOST_CALIBS = sa.select(schema.calib.c.calib_id).where(
+    schema.calib.c.state == CalibState.WITHDRAWN.value, schema.calib.c.document["has_lost_series"].as_boolean()
+)
+"""The query for the ids of the calibs with `CalibRecord.has_lost_series`."""
+
+
 def _order_by_preference(prefers_imported: sa.ColumnElement[bool]) -> tuple[sa.ColumnElement[Any], ...]:
     """Return the order in which valid calibs are chosen: imported ones first, and then the newest."""
     columns, events = schema.calib.c, schema.calib_event.c
@@ -159,7 +165,8 @@ class CalibRegistry(SqlStore):
             ).fetchall()
             for row in rows:
                 existing = read_record(CalibRecord, row.document)
-                if existing.sha256 == draft.sha256 and existing.retired_at is None:
+                is_same = existing.sha256 == draft.sha256 and existing.input_revisions in (None, draft.input_revisions)
+                if is_same and existing.retired_at is None and not existing.has_lost_series:
                     return existing
             record = make(max((row.version for row in rows), default=0) + 1)
             connection.execute(
@@ -415,6 +422,17 @@ class CalibRegistry(SqlStore):
             conditions.append(columns.at >= to_naive_utc(since))
         rows = self._fetch(sa.select(schema.calib_event).where(*conditions).order_by(columns.at, columns.id))
         return [row_to_record(CalibEvent, row) for row in rows]
+
+    def find_calib_decision(self, record: CalibRecord) -> CalibEvent | None:
+        """Return the event by which a person has given a calib its state, unless that was only because of a bad input."""
+        if record.bad_input or record.retired_at or (record.is_sound and not record.is_trusted):
+            return None
+        events = self.calib_events(record.camera, record.calib_id)
+        return events[-1] if len(events) > 1 and events[-1].author != POLICY else None
+
+    def list_lost_calibs(self, calib_ids: Iterable[str]) -> list[str]:
+        """Return those of some calibs that were withdrawn because their series have changed."""
+        return [row.calib_id for row in self._fetch(LOST_CALIBS.where(schema.calib.c.calib_id.in_(list(calib_ids))))]
 
     def calib_generation(self) -> int:
         """Return a counter that grows whenever a calib is added or changes state, so that caches can be checked quickly."""

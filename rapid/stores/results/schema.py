@@ -246,5 +246,7 @@ raw_contents = Table(
     Column("exposure", BigInteger, primary_key=True, autoincrement=False),
     Column("document", JSON, nullable=False),
     Column("changes", JSON, nullable=True),  # `RawChanges`
+    Column("pixel_digest", String(32), nullable=True),  # `EnqueuedRaws.pixel_digest`
+    Index("ix_raw_contents_pixels", "pixel_digest"),
 )
 """Fingerprints of the raws whose jobs were enqueued: one row per exposure, 10 kB for LSSTCam."""

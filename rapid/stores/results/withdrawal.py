@@ -1,17 +1,20 @@
-"""Delete what was made from an earlier take of an exposure, or for a wrong image type, so that no reader can count it."""
+"""Delete what was made from an earlier take, or for a wrong image type or night, so that no reader can count it."""
 
 from collections.abc import Collection
+from datetime import UTC, datetime
 
 import sqlalchemy as sa
 
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.stores.results import schema
 from rapid.stores.results.changes_schema import count_change
 from rapid.stores.results.damaged_rows import IDENTITY_COLUMNS, read_summary
 from rapid.stores.results.due_batches import due_summary, missed_job
-from rapid.stores.results.due_schema import DueWork, mark_summary
+from rapid.stores.results.due_schema import DueWork, mark_exposures, mark_summary
 from rapid.stores.results.feature_schema import exposure_features
-from rapid.stores.results.sql import cast_to_text
+from rapid.stores.results.log_schema import SYSTEM_AUTHOR, night_log
+from rapid.stores.results.sql import cast_to_text, to_naive_utc
 from rapid.stores.results.trend_schema import trend_series, trend_values
 
 
@@ -44,6 +47,28 @@ class Withdrawal:
         self._connection.execute(
             trend_values.delete().where(trend_values.c.exposure == self._exposure, trend_values.c.series.in_(series))
         )
+
+    def hand_over(self, successor: int) -> None:
+        """Delete the exposure's builds, and move its notes, grades and exclusions to the one that has its raws now."""
+        pipelines = sa.select(schema.exposure_summary.c.pipeline).where(self._match(schema.exposure_summary))
+        for pipeline in set(self._connection.scalars(pipelines)):
+            self.delete_pipeline(pipeline)
+
+        own = {"camera": self._camera, "exposure": self._exposure}
+        new = {"exposure": successor, "day_obs": exposure_id_to_day_obs(successor)}
+        n_moved = self._connection.execute(night_log.update().filter_by(**own).values(new)).rowcount
+        exclusions = schema.exposure_exclusion.update().filter_by(**own)
+        n_moved += self._connection.execute(exclusions.values(exposure=successor)).rowcount
+        if not n_moved:
+            return
+
+        # Readers notice changes of the log by the number of its entries.
+        text = f"Its header was corrected. Earlier notes were made on it as exposure {self._exposure}."
+        note = {"camera": self._camera, "author": SYSTEM_AUTHOR, "text": text}
+        self._connection.execute(
+            night_log.insert().values(new | note | {"created_at": to_naive_utc(datetime.now(UTC))})
+        )
+        mark_exposures(self._connection, self._camera, [self._exposure, successor])
 
     def _delete_results(self, *conditions: sa.ColumnElement[bool]) -> None:
         table, uses = schema.detector_result, schema.result_calib

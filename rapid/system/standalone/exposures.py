@@ -17,7 +17,8 @@ from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_se
 from rapid.outside.arrival.decide import FileKind, classify_file
 from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
 from rapid.outside.arrival.inspect_file import FileSnapshot, inspect_file, make_raw_version
-from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined
+from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined, RawVersion
+from rapid.outside.arrival.raw_relation import compare_raws
 from rapid.outside.arrival.stacks import find_repetition
 from rapid.outside.arrival.undated_files import sort_by_name
 
@@ -104,6 +105,7 @@ def read_exposures(
     ]
     exposures: dict[int, FileExposure] = {}
     info_by_uri: dict[str, ExposureInfo] = {}
+    versions: dict[Path, RawVersion] = {}
     quarantined_files: dict[str, RawQuarantined] = {}
     exposure_numbers, arrival_filter = SequenceNumberAssigner(camera), ArrivalFilter()
     # Sort by time, because exposures that start in the same second get their sequence numbers in order of arrival.
@@ -116,13 +118,15 @@ def read_exposures(
             quarantined_files[uri] = make_quarantine(uri, error, file.stat_signature.size_bytes)
             continue
         info_by_uri[uri] = header.info
-        for arrival in arrival_filter.admit_all(
-            header, make_raw_version(header.uri, file.stat_signature, file.fingerprint_text)
-        ):
+        version = versions[path_by_uri[uri]] = make_raw_version(header.uri, file.stat_signature, file.fingerprint_text)
+        for arrival in arrival_filter.admit_all(header, version):
             if isinstance(arrival, RawQuarantined):
                 quarantined_files[split_uri(arrival.uri)[0]] = arrival
             elif isinstance(arrival, RawArrived) and (raw := arrival.header) is not None:
                 exposure = exposures.setdefault(arrival.exposure_id, FileExposure(camera))
+                earlier = exposure.raws.get((arrival.detector, arrival.is_guider))
+                if earlier and compare_raws(version, versions[exposure.paths[earlier.uri]]).has_same_pixels:
+                    continue  # It is a copy with another header.
                 exposure.raws[arrival.detector, arrival.is_guider] = raw
                 exposure.paths[raw.uri] = path_by_uri[uri]
     used_paths = {path for exposure in exposures.values() for path in exposure.files}

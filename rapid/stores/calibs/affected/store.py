@@ -14,7 +14,7 @@ from rapid.definitions.pipeline.store import is_calib_build_pipeline
 from rapid.stores.calibs.affected.decide import compute_stages
 from rapid.stores.calibs.affected.models import AffectedBatch, AffectedCalib, AffectedCalibsAndResults, AffectedError
 from rapid.stores.results import schema
-from rapid.stores.results.registry import STANDING
+from rapid.stores.results.registry import LOST_CALIBS, STANDING
 from rapid.stores.results.sql import SqlStore
 
 MAX_VALUES_PER_STATEMENT = 500
@@ -145,6 +145,12 @@ class ProvenanceStore(SqlStore):
             built=tuple(sorted(affected_calibs, key=lambda built_calib: (built_calib.stage, built_calib.calib_id))),
             batches=tuple(self._find_batches(camera, stages, build_result_ids)),
         )
+
+    def list_outdated_batches(self, camera: str) -> list[AffectedBatch]:
+        """Return the prompt results that still rest on a master which was withdrawn because its series has changed."""
+        names, lost = schema.calib_name.c, LOST_CALIBS.filter_by(camera=camera)
+        stages = {row.id: 0 for row in self._fetch(sa.select(names.id).where(names.calib_id.in_(lost)))}
+        return [batch for batch in self._find_batches(camera, stages, set()) if batch.run == "prompt"]
 
     def _check_exposure(self, camera: str, exposure: int | None) -> None:
         """Raise `AffectedError` for an exposure without results, because its id may be mistyped."""

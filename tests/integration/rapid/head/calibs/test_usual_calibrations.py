@@ -91,14 +91,34 @@ def test_a_library_of_later_days_gives_each_exposure_its_dark(small_night, judge
     small_night.light("short", 5, 30.0)
     small_night.light("warm", 10, warmth=4, **{"CCD-TEMP": 1.0})
     small_night.light("hot", 15, warmth=8, **{"CCD-TEMP": 9.0})
+    small_night.light("cold", 20, warmth=0.25, **{"CCD-TEMP": -22.0})
     judged = judge()
     for name, series in (("long", "120s_-10C"), ("short", "30s_-10C"), ("warm", "120s_0C")):
         frame = judged.calibrate(name)
         assert f"-dark-{series}-" in frame.calib_ids["dark"]
         assert_calibrated(frame.image)
-    assert judged.reasons("hot", "dark") == 3 * ["temperature"]
+    assert "-dark-120s_0C-" in judged.calibrate("hot").calib_ids["dark"]
+    assert judged.reasons("cold", "dark") == 3 * ["temperature"]
     (note,) = judged.notes
-    assert "hot.fits and similar exposures: it was taken at a sensor temperature of" in note
+    assert "cold.fits and similar exposures: it was taken at a sensor temperature of" in note
+
+
+@pytest.mark.parametrize("has_thermometer", [True, False], ids=["with CCD-TEMP", "without"])
+@pytest.mark.parametrize("dusk_c", [18.0, 6.0], ids=["the night cools", "the night warms"])
+def test_an_uncooled_camera_gets_the_better_of_the_darks_before_and_after(small_night, judge, has_thermometer, dusk_c):
+    def at(celsius: float) -> dict:
+        return {"warmth": 2 ** ((celsius - 6) / 6), "CCD-TEMP": celsius if has_thermometer else None}
+
+    small_night.biases()
+    small_night.darks(**at(dusk_c))
+    small_night.darks(400, **at(24.0 - dusk_c))
+    temperatures_c = {"first": dusk_c, "early": 12.0, "late": 11.0, "last": 24.0 - dusk_c}
+    for minute, (name, celsius) in zip((-200, 0, 200, 380), temperatures_c.items(), strict=True):
+        small_night.light(name, minute, **at(celsius))
+
+    judged = judge()
+    darks = {celsius: judged.calibrate(name).calib_ids["dark"] for name, celsius in temperatures_c.items()}
+    assert darks[6.0] == darks[11.0] == darks[12.0] != darks[18.0]
 
 
 def test_calibs_with_the_other_row_order_are_flipped(small_night, judge):

@@ -70,6 +70,7 @@ def content(path, camera):
         pytest.param(None, {"FILTER": "V"}, RawRelation.HEADER_UPDATE, id="the filter is corrected"),
         pytest.param(make_pixels() / 65535.0, {"CALSTAT": "BD"}, RawRelation.PROCESSED_COPY, id="calibrated in place"),
         pytest.param(make_pixels(1), {}, RawRelation.REPLACEMENT, id="taken again"),
+        pytest.param(None, {"DATE-OBS": "2026-11-21T04:00:00"}, RawRelation.REDATED, id="the start is corrected"),
     ],
 )
 def test_only_new_pixels_count_as_a_retaken_exposure(tmp_path, camera, pixels, keys, novelty):
@@ -336,6 +337,51 @@ def test_an_xisf_file_gives_the_pixels_and_header_of_its_fits_twin(tmp_path, cam
     np.testing.assert_array_equal(images[0].frame.image, images[1].frame.image)
     path.write_bytes(path.read_bytes()[:-5000])
     assert isinstance(inspect_raw_file(path, camera).problem, TruncatedRawError)
+
+
+def write_compressed(path, pixels, **keys):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    fits.HDUList([fits.PrimaryHDU(), fits.CompImageHDU(pixels, fits.Header(HEADER | keys))]).writeto(path)
+    return path
+
+
+@pytest.mark.parametrize(
+    ("pixels", "keys", "relations"),
+    [
+        pytest.param(make_pixels(), {}, ("duplicate", "duplicate"), id="unpacked"),
+        pytest.param(make_pixels(), {"FILTER": "V"}, ("header_update", "header_update"), id="corrected"),
+        pytest.param(make_pixels() / 65535.0, {"CALSTAT": "BD"}, ("processed_copy", "original"), id="calibrated"),
+        pytest.param(make_pixels()[::2, ::2], {}, ("processed_copy", "original"), id="binned"),
+    ],
+)
+def test_only_the_same_image_passes_for_its_compressed_raw(tmp_path, camera, pixels, keys, relations):
+    raw = content(write_compressed(tmp_path / "a/light.fits.fz", make_pixels()), camera)
+    other = content(write(tmp_path / "b/light.fits", pixels, **keys), camera)
+    assert (compare_raws(other, raw), compare_raws(raw, other)) == relations
+
+
+@pytest.mark.parametrize("ending", [".fits", ".fits.fz"])
+@pytest.mark.parametrize(
+    ("pixels", "is_gone", "n_exposures"),
+    [
+        pytest.param(make_pixels(), True, 1, id="moved and corrected"),
+        pytest.param(make_pixels() // 30, True, 1, id="with hardly any noise"),
+        pytest.param(make_pixels(), False, 2, id="copied"),
+        pytest.param(np.full((200, 300), 65535, np.uint16), True, 2, id="saturated"),
+        pytest.param(np.zeros((200, 300), np.uint16), True, 2, id="empty"),
+    ],
+)
+def test_equal_pixels_with_another_start_are_one_exposure_if_the_file_is_gone(
+    tmp_path, camera, ending, pixels, is_gone, n_exposures
+):
+    numbers, ids = SequenceNumberAssigner(camera), set()
+    for hour in (3, 4):
+        path = tmp_path / f"{hour}{ending}"
+        (write if ending == ".fits" else write_compressed)(path, pixels, **{"DATE-OBS": f"2026-11-21T0{hour}:00:00"})
+        ids.add(numbers.assign(inspect_raw_file(path, camera).header).info.exposure_id)
+        if is_gone:
+            path.unlink()
+    assert len(ids) == n_exposures
 
 
 def test_a_listing_has_the_raws_of_a_fast_series_under_their_posted_numbers_and_no_copy(tmp_path, camera):
