@@ -27,7 +27,8 @@ export class ExposureData {
     if (!this.answers.has(address)) {
       const answer = { loaded: getJSON(address) };
       this.nLoading += 1;
-      answer.loaded.then((value) => (answer.value = value), () => setTimeout(() => this.answers.delete(address), AGAIN_MS)).finally(() => {
+      const askAgain = () => this.answers.delete(address) && this.onChange();
+      answer.loaded.then((value) => (answer.value = value), () => setTimeout(askAgain, AGAIN_MS)).finally(() => {
         this.nLoading -= 1;
         this.onChange();
       });

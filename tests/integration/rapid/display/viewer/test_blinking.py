@@ -97,7 +97,8 @@ def test_a_link_opens_two_frames_side_by_side(open_viewer, choice):
     expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"Second image: {name}"))
 
 
-def test_a_frame_whose_north_is_only_assumed_is_aligned_by_its_stars(address, open_page):
+@pytest.mark.parametrize("n_failures", [0, 1], ids=["at once", "after a failed request"])
+def test_a_frame_whose_north_is_only_assumed_is_aligned_by_its_stars(address, open_page, n_failures):
     def forget_north(route):
         picture = route.fetch().json()
         for ccd in picture["detectors"]:
@@ -105,8 +106,11 @@ def test_a_frame_whose_north_is_only_assumed_is_aligned_by_its_stars(address, op
             ccd["sky"] |= {name: [-value for value in ccd["sky"][name]] for name in ("east", "north")}
         route.fulfill(json=picture)
 
-    page = wait_until_drawn(open_page(f"{address}/exposure/{FIELD}"))
+    page = wait_until_drawn(open_page(f"{address}/exposure/{FIELD}", may_complain=bool(n_failures)))
     page.route(re.compile(f"/api/exposures/{BEFORE}/picture$"), forget_north)
+    if n_failures:
+        stars = re.compile(rf"/api/exposures/{BEFORE}/detectors/\d+/picture")
+        page.route(stars, lambda route: route.fulfill(status=503), times=n_failures)
     page.get_by_role("button", name="split", exact=True).click()
     expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned by stars"))
 
