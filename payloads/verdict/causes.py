@@ -205,7 +205,7 @@ class CauseKind(StrEnum):
     TRACKING = "tracking", CauseSpec(
         "Tracking error", "The telescope drifted, moved or did not track. All stars are elongated or smeared in the same way.",
         {"drift": Message("Tracking error: a drift adds {blur:size} of blur", "Check the mount's tracking and the guider."),
-         "trails": Message("Tracking failure: stars are trails of {length:size}",
+         "trails": Message("Tracking error: stars are trails of {length:size}",
                            "Check that the mount is tracking before the next long exposure.", BAD),
          "stopped": Message("Tracking has stopped: there are no stars, and the right ascension runs on with the sky",
                             "Find out why the mount has stopped. It may have reached a limit.", BAD),

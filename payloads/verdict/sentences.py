@@ -77,8 +77,8 @@ def describe_site_cause(check: Check, requirement: Requirement) -> Cause:
 def describe_miss(check: Check, fwhm: float | None, *, is_declared: bool) -> str:
     """Return the sentence that compares a measured value with its limit, or with the usual value if no limit is set.
 
-    ``fwhm`` is the delivered FWHM, which is shown in place of that at the zenith. ``is_declared`` says that a user has
-    set the limit.
+    ``fwhm`` is the delivered FWHM, which is shown in place of that at the zenith, with its limit converted to match.
+    ``is_declared`` says that a user has set the limit.
     """
     if check.is_on_metric:
         title = describe(check.requirement).title
@@ -92,7 +92,8 @@ def describe_miss(check: Check, fwhm: float | None, *, is_declared: bool) -> str
     def show(number: float) -> str:
         # A value that misses its limit narrowly must not be shown as equal to it.
         if is_fwhm:
-            is_close = format_size(value, check.unit) == format_size(check.limit, check.unit) and not check.is_learned
+            sizes = {format_size(size * to_delivered, check.unit) for size in (value, check.limit)}
+            is_close = len(sizes) == 1 and not check.is_learned
             return format_size(number, check.unit, further_digits=int(is_close))
         if quantity is LimitedQuantity.SKY:
             return f"{format_ratio(number)} times dark"
@@ -101,12 +102,12 @@ def describe_miss(check: Check, fwhm: float | None, *, is_declared: bool) -> str
             return f"{number:.{3 if is_close else 2}f}"
         return f"{100 * number:.1f} %" if is_close else format_percent(number)
 
-    delivered = show(value * to_delivered)
+    delivered, limit = show(value * to_delivered), show(check.limit * to_delivered)
     if not check.is_learned:
-        at_zenith = "" if show(value) == delivered else f"{show(value)} at the zenith and 500 nm, "
-        comparison = f"{at_zenith}{'your limit' if is_declared else 'limit'} {show(check.limit)}"
+        place = "" if limit == show(check.limit) else " here"
+        comparison = f"{'your limit' if is_declared else 'limit'}{place} {limit}"
     elif check.baseline is None:
-        comparison = f"general limit {show(check.limit)}"
+        comparison = f"general limit {limit}"
     else:
         adverb = "otherwise" if check.has_few_peers else "usually"
         comparison = f"{adverb} {show(check.baseline * to_delivered)} on this telescope"

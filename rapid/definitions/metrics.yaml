@@ -79,7 +79,6 @@ metrics:
     decimals: 2
     description: "The FWHM converted to the zenith and a wavelength of 500 nm."
     range: [0.5, 2.0]
-    tile: {id: seeing, title: "zenith, 500 nm:", is_secondary: true}
     report: {title: "FWHM at zenith, 500 nm"}
     consdb: {detector: seeing_zenith_500nm, visit: seeing_zenith_500nm}
   psf_e:
@@ -214,7 +213,7 @@ metrics:
   # Bias, dark and flat
   mean_e: {title: Mean pixel value, decimals: 1, column: true, tile: {id: level, page: calibration, title: Level}, rubintv: {calibration: {name: Level (e), digits: 6}}, description: "Mean of the pixels, without bad pixels and cosmic rays. The value for a detector is the median over its amplifiers."}
   mean_e_scatter: {tile: {id: level, page: calibration, title: CCD-to-CCD rms, is_secondary: true}}
-  stdev_e: {title: Robust scatter of pixel values, decimals: 2, tile: {id: scatter, page: calibration}, description: "Robust standard deviation of the pixels. The value for a detector is the median over its amplifiers."}
+  stdev_e: {title: Robust scatter of pixel values, decimals: 2, tile: {id: scatter, page: calibration, title: Pixel scatter}, description: "Robust standard deviation of the pixels. The value for a detector is the median over its amplifiers."}
   read_noise_median_electron: {title: Read noise, decimals: 2, column: true, tile: {id: read_noise, page: calibration}, report: {plot: Camera/read_noise}, rubintv: {calibration: {name: Read noise (e)}}, description: "Scatter of the overscan, the median of a detector's amplifiers."}
   read_noise_max_electron: {title: "Read noise, worst amplifier", decimals: 2, tile: {id: read_noise, page: calibration, title: worst amplifier, is_secondary: true}, description: "Scatter of the overscan of a detector's noisiest amplifier."}
   dark_current_e_per_s: {title: Dark current, decimals: 3, tile: {id: dark_current, page: calibration, needs: a dark}, rubintv: {calibration: {name: Dark current (e/s), digits: 3}}, description: "Mean signal of a dark divided by its dark time."}

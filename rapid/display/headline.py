@@ -223,7 +223,7 @@ def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Seque
         word=verdict.word,
         grade=verdict.grade_word,
         qualifier=verdict.qualifier,
-        reason=capitalise(verdict.reason),
+        reason=_name_cause(capitalise(verdict.reason), verdict.main_cause_title),
         advice=verdict.advice,
         actions=verdict.actions,
         further_advice=[cause.advice for cause in verdict.further_causes if cause.advice],
@@ -240,6 +240,11 @@ def make_verdict_headline(verdict: Verdict | None, missing_detector_notes: Seque
             if cause.kind is not CauseKind.MISSING_DETECTORS or not missing_detector_notes
         ],
     )
+
+
+def _name_cause(reason: str, title: str) -> str:
+    """Return a reason that has the name which its cause has in the alerts and the timeline."""
+    return reason if title.casefold() in reason.casefold() else f"{title}. {reason}"
 
 
 def _describe_missing_checks(verdict: Verdict) -> list[str]:

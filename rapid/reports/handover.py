@@ -17,14 +17,22 @@ from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.simulated_clock import ClockReading, list_clock_readings, to_night_time
 from rapid.stores.alerts.models import Alert, Resolution, Severity
 from rapid.stores.alerts.night_state import NightState, NightStateChange, NightStateStore
-from rapid.stores.alerts.store import start_of_observing_day
+from rapid.stores.alerts.store import AlertStore, start_of_observing_day
 from rapid.stores.exclusions.models import Exclusion
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.models import LogEntry
+from rapid.stores.nightlog.night import load_compact_exposure_summaries, select_main_pipeline_summaries
 from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.store import ResultsStore
 
 MAX_EXCLUSIONS = 1000
 SHIFT_LENGTH = timedelta(hours=12)
+
+MAX_EARLIER_NIGHTS = 3
+"""Number of earlier nights with exposures that are searched for problems and notes. Some may have only calibrations."""
+
+
+_UNSOLVED_RESOLUTIONS = frozenset({Resolution.NOT_OBSERVING, Resolution.EXPIRED})
 
 
 class Measurement(ReportModel):
@@ -72,6 +80,9 @@ class Handover(ReportModel):
     median_transparency: float | None = None
     min_transparency: Measurement | None = None
     notes: list[LogEntry] = Field(default_factory=list, description="Entries of the night log that have a text.")
+    earlier_notes: list[LogEntry] = Field(
+        default_factory=list, description="Those of earlier nights, back to the last night with exposures of the sky."
+    )
     stops: list[NightStateChange] = Field(
         default_factory=list, description="The pauses and the end of the night, if a reason was given."
     )
@@ -204,10 +215,28 @@ def list_unsolved(alerts: Sequence[Alert], exposures: Sequence[ExposureSummary])
     return [
         alert
         for alert in last_by_key.values()
-        if alert.resolution in {Resolution.NOT_OBSERVING, Resolution.EXPIRED}
+        if alert.resolution in _UNSOLVED_RESOLUTIONS
         and alert.problem.severity is not Severity.NONE
         and alert.problem.exposure_id in since_good
     ]
+
+
+def read_unsolved(results: ResultsStore, camera: Camera) -> list[Alert]:
+    """Return the serious alerts of the last nights that have closed only because observing has stopped."""
+    store, nights = AlertStore(results.engine), [day_obs for day_obs, _ in results.nights(camera.name)]
+    alerts: list[Alert] = []
+    exposures: list[ExposureSummary] = []
+    for day_obs in nights[: MAX_EARLIER_NIGHTS + 1]:
+        alerts += store.of_night(camera, day_obs)
+    serious = [alert for alert in alerts if alert.problem.severity.rank >= Severity.SERIOUS.rank]
+    if not any(alert.resolution in _UNSOLVED_RESOLUTIONS for alert in serious):
+        return []
+
+    for day_obs in nights[: MAX_EARLIER_NIGHTS + 1]:
+        if not any(map(is_good_sky, exposures)):
+            summaries = load_compact_exposure_summaries(results, camera.name, day_obs, run="prompt")
+            exposures = select_main_pipeline_summaries(summaries) + exposures
+    return [alert for alert in list_unsolved(alerts, exposures) if alert in serious]
 
 
 def _measurements(

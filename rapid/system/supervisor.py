@@ -1,7 +1,7 @@
 """Run all roles on one machine as separate processes, with an embedded Valkey.
 
-A role or Valkey server that exits unexpectedly is restarted, with backoff if that happens repeatedly. The job queue
-keeps its jobs meanwhile. On stop, every role is asked to finish its current work (to *drain*). If the supervisor itself is
+A role or Valkey server that exits unexpectedly is restarted, with backoff if that happens repeatedly, and so is a role
+that stops responding. The job queue keeps its jobs meanwhile. On stop, every role is asked to finish its current work (to *drain*). If the supervisor itself is
 killed, the roles notice and drain by themselves (`rapid.system.supervisor_pipe`), and Valkey exits after the last of them.
 """
 
@@ -33,7 +33,7 @@ from rapid.system.role_settings import has_destinations, needs_ingest
 from rapid.system.running_system import remember_requirements
 from rapid.system.settings import RoleSettings
 from rapid.system.shared_modules import PAYLOAD_MODULES, ROLE_MODULES, load_shared_modules
-from rapid.system.supervisor_pipe import SupervisorPipe
+from rapid.system.supervisor_pipe import HEARTBEAT, HEARTBEAT_INTERVAL_S, SupervisorPipe
 
 INITIAL_BACKOFF_S = 0.5
 MAX_BACKOFF_S = 30.0
@@ -56,6 +56,9 @@ LOG_CHECK_S = 10.0
 
 SHUTDOWN_TIMEOUT_S = 10.0
 """Time to wait at shutdown for a killed process or a monitor thread [s]. Either may never exit if it uses a hung disk."""
+
+BUSY_PATIENCE = 10
+"""Factor by which a silent role gets more time while it uses the processor, as when it compiles code."""
 
 VALKEY = "valkey"
 
@@ -89,6 +92,9 @@ class RoleProcess:
     is_retired: bool = False
     """Whether the process must not be restarted."""
     is_stop_expected: bool = False
+    silent_s: float | None = None
+    """Time since its last heartbeat; None before the first."""
+    cpu_s: float = 0.0
     log_offsets: tuple[int, int] = (0, 0)  # size of its log [bytes] at its last two starts
 
 
@@ -116,11 +122,14 @@ class Supervisor:
     on_restart
         Called with the name and exit status of a process that exited unexpectedly. A negative status is the signal
         that killed it.
+    max_silence_s
+        Time without a heartbeat after which a role is killed, and so replaced; None for no limit. Set it before `start`.
     start_process
         Starts the process of a role. Tests replace it with a fork server, which is faster.
     """
 
     start_process: type[subprocess.Popen[str]] = subprocess.Popen
+    max_silence_s: float | None = None
 
     def __init__(
         self,
@@ -322,6 +331,7 @@ class Supervisor:
             self._spawn(role)
             self._start_monitor(lambda role=role: self._monitor_role(role), role.name)  # type: ignore[misc]  # a default binds it
         self._start_monitor(self._rotate_logs, "logs")
+        self._start_monitor(self._replace_silent_roles, "heartbeats")
 
     def _start_monitor(self, target: Callable[[], None], name: str) -> None:
         thread = threading.Thread(target=target, name=f"monitor of {name}", daemon=True)
@@ -369,7 +379,7 @@ class Supervisor:
                     text=True,
                     start_new_session=True,
                 )
-        role.started = time.monotonic()
+        role.started, role.silent_s = time.monotonic(), None
         role.stdout_reader = threading.Thread(target=self._read_stdout, args=(role, role.process), daemon=True)
         role.stdout_reader.start()
         self._notify_change()
@@ -380,12 +390,14 @@ class Supervisor:
 
     @staticmethod
     def _read_stdout(role: RoleProcess, process: "subprocess.Popen[str] | Standby") -> None:
-        """Store the first line that a role prints, and discard the others."""
+        """Note a role's heartbeats, store the first other line that it prints, and discard the rest."""
         if process.stdout is None:
             return
         with process.stdout:
             for line in process.stdout:
-                if not role.has_printed_line.is_set():
+                if line == HEARTBEAT:
+                    role.silent_s = 0.0
+                elif not role.has_printed_line.is_set():
                     role.first_line = line.strip()
                     role.has_printed_line.set()
 
@@ -394,6 +406,24 @@ class Supervisor:
         while not self._stopping.wait(LOG_CHECK_S):
             for name in (*self.role_names, VALKEY):
                 rotate_log(self.get_log_path(name))
+
+    def _replace_silent_roles(self) -> None:
+        """Kill the roles that have stopped responding. Checks are counted, so that a suspended machine kills none."""
+        import psutil
+
+        while self.max_silence_s and not self._stopping.wait(HEARTBEAT_INTERVAL_S):
+            for role in self._roles:
+                if role.silent_s is None or role.process is None or role.process.poll() is not None:
+                    continue
+                with contextlib.suppress(psutil.Error):
+                    cpu_s = sum(psutil.Process(role.process.pid).cpu_times()[:2])
+                    is_busy, role.cpu_s = cpu_s - role.cpu_s > HEARTBEAT_INTERVAL_S / 20, cpu_s
+                    role.silent_s += HEARTBEAT_INTERVAL_S / (BUSY_PATIENCE if is_busy else 1)
+                if role.silent_s > self.max_silence_s:
+                    with contextlib.suppress(OSError), self.get_log_path(role.name).open("a", encoding="utf-8") as log:
+                        log.write("It has stopped responding, and is killed.\n")
+                    kill_descendants(role.process.pid)
+                    kill_group(role.process.pid)
 
     def _monitor_role(self, role: RoleProcess) -> None:
         """Restart a role whenever it exits unexpectedly."""

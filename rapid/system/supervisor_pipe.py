@@ -13,6 +13,9 @@ import subprocess
 PIPE_VARIABLE = "_RAPID_LIFELINE_FD"
 """Variable with the file descriptor of the pipe, set by the supervisor. It is not a user setting."""
 
+HEARTBEAT, HEARTBEAT_INTERVAL_S = "\x06\n", 2.0
+"""The line that a role's event loop prints for its supervisor, and the interval."""
+
 GUARD_SCRIPT = 'read -r _; kill "$0"'
 """Shell script: wait until the pipe closes, then stop a process. A shell is used as it needs 1 MB; Python needs 30 MB."""
 
@@ -56,7 +59,7 @@ class SupervisorPipe:
 
 
 def stop_with_supervisor(stop: asyncio.Event) -> None:
-    """Set an event when the supervisor of this process has ended; do nothing without a supervisor."""
+    """Set an event when the supervisor of this process has ended, and send it heartbeats; do nothing without one."""
     text = os.environ.get(PIPE_VARIABLE, "")
     if not text.isdigit():
         return
@@ -72,4 +75,10 @@ def stop_with_supervisor(stop: asyncio.Event) -> None:
         loop.remove_reader(descriptor)
         stop.set()
 
+    def beat() -> None:
+        with contextlib.suppress(OSError):
+            os.write(1, HEARTBEAT.encode())
+            loop.call_later(HEARTBEAT_INTERVAL_S, beat)
+
     loop.add_reader(descriptor, on_pipe_closed)
+    loop.call_soon(beat)

@@ -153,4 +153,4 @@ def _make_admission(standing: Standing, rival: CalibRecord, comparison: Comparis
 
 
 def _make_spare(rival: CalibRecord, comparison: Comparison) -> Admission:
-    return _make_admission(Standing.SPARE, rival, comparison, f"{rival.calib_id} is less noisy, and stays in use.")
+    return _make_admission(Standing.SPARE, rival, comparison, f"{rival.calib_id} has less noise.")

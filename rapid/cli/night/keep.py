@@ -67,8 +67,8 @@ def keep(
 ) -> None:
     """Print the raws of some nights that are worth keeping, or the rejects with their reasons.
 
-    Each exposure is graded with hindsight, against its whole night. A grade set by an observer replaces the computed one.
-    Raws are recognised by their content, also after a move. The exit status is 1 if the list or the links lack one.
+    Each exposure is compared with its whole night. Your own grades replace the computed ones. Raws are also found after
+    you have moved them. If a raw is missing, the exit status is 1.
 
     Example: rapid night keep all --target M13 --link keepers --by-target
     """

@@ -9,7 +9,7 @@ from rapid.errors import RapidError
 
 
 def describe_firing_alerts(results_url: str, camera: str) -> list[str] | None:
-    """Return a line for each firing alert, or for the reason why they cannot be read; None without a results store."""
+    """Return a line for each firing or unsolved alert, or for the reason why they cannot be read; None without a results store."""
     try:
         return call_with_timeout(_read_alerts, results_url, camera)
     except TimeoutError:
@@ -23,12 +23,20 @@ def _read_alerts(results_url: str, camera: str) -> list[str] | None:
 
     if is_missing_database(results_url):
         return None
+    from rapid.reports.handover import read_unsolved
     from rapid.stores.alerts.store import AlertStore
+    from rapid.stores.results.registry import find_camera
     from rapid.stores.results.store import open_results
 
     with contextlib.closing(open_results(results_url)) as results:
         alerts = AlertStore(results.engine).list_firing(camera, now=datetime.now(UTC))
-    return [
+        definition = find_camera(camera)
+        unsolved = read_unsolved(results, definition) if definition else []
+    lines = [
+        one_line(f"unsolved since alert {alert.id} ({alert.problem.severity.value}): {alert.as_shown().problem.text}")
+        for alert in unsolved
+    ]
+    return lines + [
         one_line(
             f"alert {alert.id} ({alert.problem.severity.value}): {alert.as_shown().problem.text}"
             + (f" (acknowledged by {alert.acknowledged_by})" if alert.acknowledged_by else "")

@@ -31,6 +31,9 @@ if TYPE_CHECKING:
     from rapid.system.scaling import WorkerScaler
     from rapid.system.supervisor import Supervisor
 
+MAX_SILENCE_S = 40.0
+"""Time after which a role that does not respond is replaced [s]."""
+
 DISPLAY_WAIT_S = 120.0
 """Maximum time for which the message that the workers are ready waits for the display [s]."""
 
@@ -146,6 +149,7 @@ def _run_roles(settings: "RoleSettings", supervisor: "Supervisor", scaler: "Work
     """Run the roles within the context, and let other commands find them."""
     from rapid.system.running_system import write_running_settings
 
+    supervisor.max_silence_s = MAX_SILENCE_S
     supervisor.on_restart = lambda role, status: _print_line(
         f"{role} ended with status {status}; restarting it. Its last log lines:\n{supervisor.read_log_tail(role)}",
         sys.stderr,

@@ -32,7 +32,7 @@ STARTUP_GRACE_S = 60.0
 class StartupGracePeriod:
     """Decides whether a worker that has been launched by its supervisor, but has sent no heartbeat, counts as starting.
 
-    Such a worker may instead be frozen, so it counts only for `STARTUP_GRACE_S`.
+    Such a worker may instead be frozen, so it counts only for `STARTUP_GRACE_S`, and only until a worker has been seen.
     """
 
     def __init__(self) -> None:
@@ -41,17 +41,14 @@ class StartupGracePeriod:
     def should_count(self, status: JobQueueStatus, *, n_starting: int, n_supervised: int, now_s: float) -> bool:
         """Return whether launched workers without a heartbeat count as starting.
 
-        They do not after the grace period, nor if all registered workers are "silent" (their heartbeats have stopped).
+        A worker that replaces another one reports its start within seconds.
         """
-        states = _worker_states(status)
-        if n_starting or any(state != "silent" for state in states) or not n_supervised:
-            self._deadline_s = None
-            return True
-        if states:
+        if states := _worker_states(status):
             self._deadline_s = now_s
-        elif self._deadline_s is None:
+        elif self._deadline_s is None and n_supervised:
             self._deadline_s = now_s + STARTUP_GRACE_S
-        return now_s < self._deadline_s
+        is_working = any(state != "silent" for state in states)
+        return is_working or n_starting > 0 or self._deadline_s is None or now_s < self._deadline_s
 
 
 def _worker_states(status: JobQueueStatus) -> list[str]:

@@ -11,18 +11,24 @@ from rapid.display.live.archive import NightArchive
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.pages.routes import DayParameter, PageRenderer, page_router, read_day
 from rapid.errors import StoreError
-from rapid.reports.handover import Handover, is_good_sky, list_unsolved, make_handover, read_exclusions, read_stops
+from rapid.reports.handover import (
+    MAX_EARLIER_NIGHTS,
+    Handover,
+    is_good_sky,
+    list_unsolved,
+    make_handover,
+    read_exclusions,
+    read_stops,
+)
 from rapid.reports.page import render_handover
 from rapid.stores.alerts.models import Alert
 from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.exclusions.store import ExclusionStore
-from rapid.stores.nightlog.night import select_main_pipeline_summaries
+from rapid.stores.nightlog.models import LogEntry
+from rapid.stores.nightlog.night import name_entries, select_main_pipeline_summaries
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import ExposureSummary
-
-MAX_EARLIER_NIGHTS = 3
-"""Number of earlier nights with exposures that are searched for unsolved problems. Some may have only calibrations."""
 
 
 def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> APIRouter:
@@ -41,6 +47,21 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
             alerts += await reader.query_results(partial(alert_store.of_night, camera, night))
             exposures = select_main_pipeline_summaries(await read_night_summaries(reader, night)) + exposures
         return list_unsolved(alerts, exposures)
+
+    async def read_earlier_notes(day_obs: int) -> list[LogEntry]:
+        """Return the notes since the last night that has observed the sky. A closed night has some too."""
+        first_night = 0
+        for first_night in [night.day_obs for night in await archive.nights() if night.day_obs < day_obs][
+            :MAX_EARLIER_NIGHTS
+        ]:
+            if any(summary.is_sky for summary in await read_night_summaries(reader, first_night)):
+                break
+
+        def read() -> list[LogEntry]:
+            notes = NightLog(engine).list_notes(camera.name, first_night=first_night, before=day_obs)
+            return name_entries(reader.results, notes)
+
+        return await reader.query_results(read)
 
     @router.get("/api/nights/{day_obs}/handover", summary="What the next observer needs to know")
     async def handover(day_obs: DayObs) -> Handover:
@@ -64,8 +85,8 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
             )
 
         state = await reader.query_results(read_handover)
-        earlier_alerts = await read_earlier_alerts(day_obs, main_pipeline_summaries)
-        return state.model_copy(update={"earlier_alerts": earlier_alerts})
+        alerts, notes = await read_earlier_alerts(day_obs, main_pipeline_summaries), await read_earlier_notes(day_obs)
+        return state.model_copy(update={"earlier_alerts": alerts, "earlier_notes": notes})
 
     async def read_next_ccd_selection() -> str:
         """Return the expression that selects which CCDs of the next exposure are processed first."""

@@ -11,7 +11,7 @@ from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_t
 from rapid.errors import NotFoundError
 from rapid.stores.nightlog.models import Flag, LogEntry, LogError, RetractedAlreadyError, check_text
 from rapid.stores.results.due_schema import DueWork, mark_exposures, mark_night
-from rapid.stores.results.log_schema import night_log
+from rapid.stores.results.log_schema import SYSTEM_AUTHOR, night_log
 from rapid.stores.results.sql import SqlStore, add_row, match_values, row_to_fields, to_naive_utc
 
 _COLUMNS = night_log.c
@@ -152,6 +152,13 @@ class NightLog(SqlStore):
         return [
             _row_to_entry(row) for row in self._fetch(sa.select(night_log).where(*conditions).order_by(_COLUMNS.id))
         ]
+
+    def list_notes(self, camera: str, *, first_night: int, before: int) -> list[LogEntry]:
+        """Return the texts in force that people have written in some nights, in the order they were written."""
+        statement = sa.select(night_log).filter_by(camera=camera, retracted_at=None).order_by(_COLUMNS.id)
+        is_note = (_COLUMNS.text != "") & (_COLUMNS.author != SYSTEM_AUTHOR)
+        rows = self._fetch(statement.where(is_note, _COLUMNS.day_obs >= first_night, _COLUMNS.day_obs < before))
+        return [_row_to_entry(row) for row in rows]
 
     def grading_entries(self, camera: str) -> list[LogEntry]:
         """Return the entries in force that have a flag or an observer's grade, of a night and of all later ones."""

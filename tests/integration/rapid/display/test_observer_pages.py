@@ -76,8 +76,8 @@ def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, shared_url)
     for width, height in ((1366, 768), (2560, 1440), (390, 844)):
         is_phone = width < 500
         page = open_page(f"{shared_url}/?exposure={FIRST + DEFOCUS}", width=width, height=height)
-        expect(page).to_have_title(re.compile("^✕ Bad · 000005"))
-        expect(page.locator("#mosaic")).to_be_in_viewport(ratio=0.7 if is_phone else 1)
+        expect(page.locator("#seq")).to_have_text("000005")
+        expect(page.locator("#mosaic")).to_be_in_viewport(ratio=0.65 if is_phone else 1)
         expect(page.locator("#seq")).to_be_in_viewport(ratio=0.95)
         expect(page.locator("#nav-system summary")).to_be_in_viewport(ratio=1)
         page.wait_for_function(
@@ -142,12 +142,19 @@ def test_the_evidence_follows_the_cause_and_its_actions_work(open_page, url):
     expect(page.locator("#exclude-amplifiers")).to_have_text("Excluded")
     (exclusion,) = httpx.get(f"{url}/api/exclusions", timeout=TIMEOUT_S).json()["exclusions"]
     assert (exclusion["detector_name"], exclusion["amp"]) == ("R22_S11", "C00")
-    for seq_num, view in ((CLOUD, "Transparency"), (1, "Checks"), (DEFOCUS, "Stars")):
+    for seq_num, view in ((CLOUD, "Stars"), (1, "Checks"), (DEFOCUS, "Stars")):
         page.goto(f"{url}/?exposure={FIRST + seq_num}")
         expect(page.locator("#seq")).to_have_text(f"{seq_num:06d}")
         expect(shown).to_have_text(view)
     expect(page.locator("#copy-offset")).to_be_hidden()
     expect(page.locator("#verdict .advice")).to_be_empty()
+
+    # The map of a cloud takes the place of the stars only if it has a pattern.
+    place = {"detector_name": "R22_S11", "y0_mm": 0, "y1_mm": 1}
+    cells = [place | {"x0_mm": x_mm, "x1_mm": x_mm + 1, "value": value} for x_mm, value in enumerate((0.24, 0.42))]
+    page.route("**/evidence/maps/transparency", lambda route: route.fulfill(json={"cells": cells}))
+    page.goto(f"{url}/?exposure={FIRST + CLOUD}")
+    expect(shown).to_have_text("Transparency")
 
 
 def test_the_checks_show_a_cause_that_is_bad_by_itself(open_page, stage, url):

@@ -45,7 +45,7 @@ def test_a_verdict_appears_large_and_a_click_shows_its_evidence(open_page, stage
     assert float(word.evaluate("node => parseFloat(getComputedStyle(node).fontSize)")) >= 48
     expect(page.locator("#verdict .advice")).to_have_text("Move the camera hexapod by −42 µm.")
     seeing = page.locator("[data-tile=seeing]")
-    expect(seeing.locator(".note")).to_contain_text("✕ zenith 1.6″, limit 1.2″")
+    expect(seeing.locator(".note")).to_contain_text("✕ limit 0.55″")  # converted to its measured FWHM
     seeing.click()
     expect(page.locator(".tip")).to_contain_text("The blend limit.")
     word.click()

@@ -145,3 +145,20 @@ def test_jobs_lost_in_a_power_cut_are_queued_again(folder):
             assert {key.exposure_id for key in board.recent()} == {first, second}
     finally:
         supervisor.stop()
+
+
+def test_a_frozen_role_is_replaced_and_the_others_are_not(folder):
+    settings = make_settings(camera="SmallCam9", raws=str(folder / "raws"), data=folder / "data", drain_s=1)
+    supervisor = Supervisor(settings, n_workers=1, with_display=False, backoff_s=0.1)
+    supervisor.max_silence_s = 10.0
+    supervisor.start()
+    try:
+        with JobQueue(supervisor.redis_url, "SmallCam9") as board:
+            wait_for_joined(board)
+        before = supervisor.processes()
+        os.kill(before["worker-0"], signal.SIGSTOP)
+        replacement = supervisor.wait_for_process("worker-0", other_than=before["worker-0"], timeout_s=TIMEOUT_S)
+        assert supervisor.processes() == before | {"worker-0": replacement}
+        assert "stopped responding" in supervisor.get_log_path("worker-0").read_text()
+    finally:
+        supervisor.stop()

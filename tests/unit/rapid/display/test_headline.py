@@ -52,7 +52,7 @@ def blurred() -> Verdict:
 def test_the_headline_has_the_reason_action_and_main_cause_of_the_verdict():
     shown = make_verdict_headline(blurred())
     assert (shown.mark, shown.word, shown.cause) == (HeadlineStatus.BAD, "Bad", "focus")
-    assert shown.reason == "1.6″, of which focus 1.1″."
+    assert shown.reason == "Defocus. 1.6″, of which focus 1.1″."
     assert shown.advice == "Move the camera hexapod by −42 µm."
     assert [(item.requirement, item.mark, item.text) for item in shown.missed] == [
         ("image_quality", HeadlineStatus.BAD, "zenith 1.6″, limit 1.2″")
@@ -209,6 +209,7 @@ def test_a_frozen_worker_does_not_count_as_starting_but_one_that_compiles_does()
         True,
     ]
     assert [should_count(920, "silent"), should_count(930), should_count(940, n_starting=1)] == [False, False, True]
+    assert [should_count(950, "parked"), should_count(960)] == [True, False], "a frozen worker is not starting"
 
 
 def test_every_cause_is_explained_and_a_site_adds_its_own_page():

@@ -31,6 +31,8 @@ import { evidence, markOutdated, showVerdict } from "../widgets/verdict.js";
 import { PICTURE_KEYS } from "../viewer/keys.js";
 import { Viewer } from "../viewer/viewer.js";
 import { describeMetric, detectorStateTitle, fieldTitle, pluralize, productTitle, stepTitle } from "../shared/titles.js";
+import { asHistory } from "../widgets/currency.js";
+import { isEarlier } from "../widgets/imageage.js";
 import { showSpectrum } from "../widgets/spectrum_panel.js";
 
 const data = boot();
@@ -58,7 +60,8 @@ const labelFlat = mountFlatLabel($("#kinds [value=post_isr]"));
 function showOverview() {
   labelFlat(view);
   const { row } = view;
-  showVerdict(withOverride(currentHeadline(row), observed[id]));
+  const headline = withOverride(currentHeadline(row), observed[id]);
+  showVerdict(headline, null, row, isEarlier(row) ? asHistory() : null);
   markOutdated(row);
   showObserver(row, observed);
   const count = (title, value, unit, why, state) => el("div", { title: why, "data-state": state }, el("h2", {}, title), el("b", {}, value, unit && el("small", {}, ` ${unit}`)));
@@ -66,7 +69,7 @@ function showOverview() {
   const numbers = tiles.map((tile) => [tile, tile.keys.map((key) => row.metrics[key]).find((value) => typeof value === "number")])
     .filter(([tile, value]) => !(tile.is_optional || tile.id === "focus" || row.is_spectrum || isImported(row)) || value !== undefined)
     .map(([tile, value]) => count(tile.title, shownNumber(value, tile), value === undefined ? "" : shownUnit(tile),
-      value === undefined && row.version ? (tile.needs ? `needs ${tile.needs}` : "not measured") : "", stateOf(tile, value ?? null, row.headline)?.state));
+      value === undefined && row.version ? (tile.needs ? `needs ${tile.needs}` : "not measured") : "", stateOf(tile, value ?? null, { ...row, headline })?.state));
   const state = el("div", {}, el("h2", {}, "CCDs"), el("b", { class: "state", "data-state": row.state }, `${row.n_finished}/${row.n_expected + row.not_read_out.length}`),
     el("span", { class: "dim" }, [stateWord(row), row.version ? "" : "no summary yet", excludedWords(row)].filter(Boolean).join(", ")));
   $("#counts").replaceChildren(...(isImported(row) || (camera.detectors.length === 1 && row.state === "complete" && !excludedWords(row)) ? [] : [state]), ...numbers);
@@ -150,7 +153,7 @@ function showTable() {
   setText($("#count"), camera.detectors.length > 1 ? String(cells.length) : "");
 }
 
-/** Show the data of a detector below; the page stays where it is if they were asked for in a picture. */
+/** Zoom to the stars of a detector, and show its data below; the page stays where it is if they were asked for in a picture. */
 async function open(detector, { stays = false } = {}) {
   opened = detector;
   const address = new URL(location.href);
@@ -166,7 +169,10 @@ async function open(detector, { stays = false } = {}) {
     return;
   }
   const found = await showDetector(box, camera, id, detector, () => open(null), viewer);
-  if (found && !stays) box.scrollIntoView({ block: "nearest", behavior: matchMedia("(prefers-reduced-motion: reduce)").matches ? "auto" : "smooth" });
+  if (!found || stays) return;
+  const cell = view.detectors.find((one) => one.detector === detector);
+  if (view.row.is_sky && !view.row.is_spectrum && cell?.state === "finished") viewer.goTo(detector);
+  else box.scrollIntoView({ block: "nearest", behavior: matchMedia("(prefers-reduced-motion: reduce)").matches ? "auto" : "smooth" });
 }
 
 // ---- failures, versions, facts ---------------------------------------------------------------------
@@ -256,7 +262,7 @@ const loadComments = mountComments($("#comments"), id, (verdicts) => {
 mountObserver(() => view.row);
 const reloadEvidence = gently(showEvidence);
 document.addEventListener("imageage", () => {
-  if (isOutdated(view.row) === $("#verdict").hasAttribute("data-outdated")) return;
+  if (isOutdated(view.row) === $("#verdict").hasAttribute("data-outdated")) return showOverview();
   showOverview();
   reloadEvidence.now();
 });

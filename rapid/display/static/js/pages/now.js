@@ -27,11 +27,13 @@ import { mountLastHour } from "../widgets/last_hour.js";
 import { isSweep } from "../widgets/timeline_data.js";
 import { showProgress } from "../widgets/progress_line.js";
 import { mountFlatLabel } from "../widgets/flat_label.js";
+import { asHistory, findStaleness } from "../widgets/currency.js";
 import { showSpectrum } from "../widgets/spectrum_panel.js";
 
 const TREND_MS = 30 * 60_000;
 const LONG_S = 120; // a later change comes from a late CCD or repeated work, and is not the processing time
 const STORY_MS = 60_000; // The story judges the whole night again, so it is not read after every exposure.
+const IDLE_MS = 60_000; // without any input, after which the page returns from an earlier exposure
 const data = boot();
 const camera = data.camera;
 
@@ -50,6 +52,8 @@ let nightError = null;
 let observed = {}; // observers' verdicts of the night, by exposure
 let pictured = null; // name of the exposure in the picture
 let isStoryOld = false;
+let newestRow = (data.now.held ?? data.now.exposure)?.row; // what the page would show if it were live
+let lastInputMs = performance.now();
 let kind = "mosaic"; // which mosaic is looked at
 
 const scaleBar = new ScaleBar($("#scale"));
@@ -89,6 +93,7 @@ function addressOf(exposureId) {
 
 function learn(row) {
   learnName(row);
+  if (row.exposure_id === (currentId ?? newestRow?.exposure_id)) newestRow = row;
   const known = rows.get(row.exposure_id);
   const isRevised = known?.version && (row.headline.word !== known.headline.word || row.headline.reason !== known.headline.reason);
   if (row.version > (known?.version ?? 0) || isRevised) {
@@ -129,10 +134,24 @@ function showHeader() {
   showHeld(!follows);
 }
 
+const headlineOf = (row) => withOverride(currentHeadline(row), observed[row.exposure_id]);
+const listLater = () => order.filter((row) => row.place > rows.get(shown.row.exposure_id)?.place);
+
+function showBanner() {
+  if (!shown) return showVerdict(headline, problem);
+  const nowMs = Date.now() + (stream?.offsetMs ?? 0);
+  const old = stream && lastTooOld(nowMs);
+  const asLive = (row) => (old ? insteadOf(headlineOf(row), row, old) : headlineOf(row));
+  if (currentId !== shown.row.exposure_id && !follows) {
+    const newest = newestRow?.exposure_id === currentId ? asLive(newestRow) : headline;
+    return showVerdict(headlineOf(shown.row), problem, shown.row, asHistory(newest));
+  }
+  const staleness = stream && !old && shown.row.version ? findStaleness(shown.row, listLater(), { nowMs, isStopped: Boolean(problem) }) : null;
+  return showVerdict(asLive(shown.row), problem, shown.row, staleness);
+}
+
 function showJudgement() {
-  const said = shown ? withOverride(currentHeadline(shown.row), observed[shown.row.exposure_id]) : headline;
-  const old = follows && stream && shown ? lastTooOld(Date.now() + stream.offsetMs) : null;
-  showVerdict(old ? insteadOf(said, shown.row, old) : said, problem, shown?.row);
+  showBanner();
   markOutdated(shown?.row);
   showObserver(shown?.row, observed);
   evidence.show(shown);
@@ -152,7 +171,7 @@ function showTiles() {
   const row = shown?.row;
   boxes.forEach((box, at) => {
     box.hidden = isLeftOut(tiles[at], row);
-    showTile(box, tiles[at], row, camera.goals);
+    showTile(box, tiles[at], row && { ...row, headline: withOverride(row.headline, observed[row.exposure_id]) }, camera.goals);
   });
   $("#tiles").style.setProperty("--n-tiles", boxes.filter((box) => !box.hidden).length);
   showPipeline(row);
@@ -221,7 +240,7 @@ const paintTrends = paintable($("#tiles canvas"), () => {
 
 function showNight() {
   timeline.show(order.map((row) => ({ ...row, headline: withOverride(row.headline, observed[row.exposure_id]) })), shown?.row ?? null);
-  showProgress(follows && shown ? order.filter((row) => row.place > rows.get(shown.row.exposure_id)?.place) : []);
+  showProgress(follows && shown ? listLater() : []);
   setText($("#night-note"), nightError ?? (order.length ? `${order.length} exposure${order.length === 1 ? "" : "s"}` : ""));
   paintTrends();
 }
@@ -291,6 +310,7 @@ function take(updates) {
     if (row.exposure_id === shown?.row.exposure_id) merge(update);
   }
   sortRows();
+  newestRow = rows.get(currentId) ?? newestRow;
   const fresh = coming.get(currentId);
   for (const id of coming.keys()) if (!(rows.get(id)?.place > rows.get(currentId)?.place)) coming.delete(id);
 
@@ -383,6 +403,7 @@ function live() {
   else {
     history.replaceState(null, "", addressOf(null));
     showHeader();
+    showBanner();
   }
 }
 
@@ -400,6 +421,7 @@ async function loadObserved() {
   isStoryOld = true;
   timeline.annotate({ notes: log.entries });
   showJudgement();
+  showTiles();
   showNight();
 }
 
@@ -425,6 +447,7 @@ const reload = gently(async () => {
   learnLast(now.last, { anew: true });
   changeNight(follows || !shown ? newestNight : dayObs);
   currentId = (now.held ?? now.exposure)?.row.exposure_id;
+  newestRow = (now.held ?? now.exposure)?.row;
   coming.clear();
   if (follows || !shown) shown = now.held ?? now.exposure;
   else step(shown.row.exposure_id);
@@ -463,7 +486,9 @@ stream.offsetMs = Date.parse(data.now.server_time) - performance.timeOrigin - pe
 
 startShell({
   offset: () => stream.offsetMs,
+  help: [["G  U  B", "grade this exposure Good, Usable or Bad"]],
   keys: {
+    ...Object.fromEntries(["good", "usable", "bad"].map((mark) => [mark[0], () => $(`#observer:not(.unused) [data-mark=${mark}]`)?.click()])),
     ArrowLeft: () => walk(-1),
     ArrowRight: () => walk(1),
     l: live,
@@ -477,6 +502,8 @@ startShell({
   },
 });
 $("#live").addEventListener("click", live);
+for (const input of ["keydown", "pointerdown", "pointermove", "wheel"]) addEventListener(input, () => (lastInputMs = performance.now()), { capture: true, passive: true });
+setInterval(() => (!follows && performance.now() - lastInputMs > IDLE_MS ? live() : showBanner()), 1000);
 mountObserver(() => shown?.row);
 for (const change of ["imageage", "acknowledgements"]) document.addEventListener(change, showJudgement);
 for (const button of [$("#verdict-why"), $("#verdict-details")]) button.addEventListener("click", () => explainVerdict(shown?.row, shown?.row.headline ?? headline, camera.goals));

@@ -1,10 +1,9 @@
 // The colours of maps. They avoid green, amber and red, which mean grades. The viewer also offers the usual colour maps.
 
-import { findRange } from "./limit_scale.js";
-
 const MAPS = {
   magnitude: "24396b 3a4c94 5f5fb0 8a76c2 b595d4",
-  limited: "16264d 1f3a73 29509a 3a6ab8 4f82cc a85ac0 bb60c8 cb69cd d875d1 e385d4",
+  limited: "16264d 1f3a73 29509a 3a6ab8 4f82cc 9a48b4 b65cc6 d075d2 e598df f6c2ee",
+  beyond: "7a2c92 a548b8 cb69cd e598df fbd6f4",
   signed: "62b4dc 3f7fae 2b3f63 7a62ac c08fd4",
   viridis:
     "440154 470d60 48186a 482374 472d7b 453781 424086 3e4989 3b528b 375b8d 33638d 2f6b8e 2c728e 297a8e 26828e 23898e 21918c " +
@@ -30,6 +29,7 @@ export function rgb(map, fraction) {
   return stops[low].map((value, at) => Math.round(value + (stops[low + 1][at] - value) * (place - low)));
 }
 
+const REACH = 0.5; // least range on either side of a limit, as a fraction of it
 const LEAST_SPAN = 0.4; // least range as a fraction of the median, for numbers without a usual range
 
 /** The range of the values without a few outliers, and its colours. */
@@ -37,20 +37,23 @@ export class ColourScale {
   constructor(values, { scale = "sequential", nominal = null, range = null, map = "magnitude", better = "", fits = false, limit = 0 } = {}) {
     const sorted = values.filter(Number.isFinite).sort((a, b) => a - b);
     this.values = sorted;
+    this.low = 0;
+    this.high = 1;
     this.map = scale === "diverging" ? "signed" : map;
     this.better = better; // The lighter colour is the worse one, whichever way a number gets worse.
-    if (!sorted.length) {
-      [this.low, this.high] = [0, 1];
-      return;
-    }
-    if (limit > 0 && !fits && scale !== "diverging") {
-      // The hue changes at the limit, which is in the middle.
-      Object.assign(this, { limit, map: "limited", ...findRange(limit) });
-      return;
-    }
+    if (!sorted.length) return;
     const at = (fraction) => sorted[Math.round(fraction * (sorted.length - 1))];
     const trim = sorted.length >= 30 ? 0.02 : 0;
     let [low, high] = [at(trim), at(1 - trim)];
+    if (limit > 0 && !fits && scale !== "diverging") {
+      if (better === "larger" ? sorted.at(-1) >= limit : sorted[0] <= limit) {
+        // The hue changes at the limit, which is in the middle.
+        Object.assign(this, { limit, map: "limited", low: Math.min(low, (1 - REACH) * limit), high: Math.max(high, (1 + REACH) * limit) });
+        return;
+      }
+      // All values are beyond the limit, so the pink shades have the whole range to themselves.
+      [this.map, range] = ["beyond", null];
+    }
     if (scale === "diverging") {
       const reach = Math.max(Math.abs(low - nominal), Math.abs(high - nominal)) || 1e-3;
       [low, high] = [nominal - reach, nominal + reach];
@@ -72,6 +75,7 @@ export class ColourScale {
   }
 
   fraction(value) {
+    if (this.limit) return 0.5 + (value - this.limit) / (2 * (value < this.limit ? this.limit - this.low : this.high - this.limit));
     return (value - this.low) / (this.high - this.low);
   }
 

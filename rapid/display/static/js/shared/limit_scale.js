@@ -1,4 +1,4 @@
-// Anchor the colours of a map at the limit of its quantity, so that a colour means the same in every exposure.
+// Anchor the colours of a map at the limit of its quantity, and give limits in the unit of what is shown.
 
 import { firstOf } from "./format.js";
 
@@ -16,12 +16,6 @@ const REQUIREMENTS = {
 /** The checks that have another unit than their metric: the FWHM at the zenith, and multiples of a dark sky. */
 const CONVERTED = new Set(["image_quality", "sky"]);
 
-/** The range of a scale on either side of its limit, as a fraction of the limit. */
-const REACH = 0.5;
-
-/** @param {number} limit */
-export const findRange = (limit) => ({ low: (1 - REACH) * limit, high: (1 + REACH) * limit });
-
 /**
  * Return the limit of a metric in an exposure, in the metric's own unit; 0 if it has none.
  * @param {?ExposureRow | undefined} row
@@ -36,4 +30,14 @@ export function findLimit(row, key) {
 
   const median = firstOf(row.metrics, [`${key}_median`]);
   return median && check.value ? (check.limit * median) / check.value : 0;
+}
+
+/**
+ * Convert a FWHM at the zenith, such as a limit, to the airmass and the filter of an exposure.
+ * @param {number} zenithFwhm
+ * @param {ExposureRow} row
+ */
+export function toDelivered(zenithFwhm, row) {
+  const limit = findLimit(row, "psf_fwhm_arcsec");
+  return limit ? (zenithFwhm * limit) / row.checks.image_quality.limit : zenithFwhm;
 }

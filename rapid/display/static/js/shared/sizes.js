@@ -22,6 +22,12 @@ export const hasPixelScale = () => sizeUnit() === "″";
 export const formatSize = (size, decimals = 2) => `${number(size, decimals)}${hasPixelScale() ? "" : " "}${sizeUnit()}`;
 
 /**
+ * Return a limit on the FWHM with the digits that it has in a verdict's reason.
+ * @param {number} size
+ */
+export const formatSizeLimit = (size) => formatSize(size, size >= 9.95 ? 0 : size >= 2.995 ? 1 : 2);
+
+/**
  * Return a size in arcseconds and in pixels, or only in pixels if the pixel scale is unknown.
  * @param {number} arcsec
  * @param {number} pixels

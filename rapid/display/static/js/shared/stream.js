@@ -151,5 +151,6 @@ export function showSources(sources) {
   banner.hidden = !down.length;
   // Receivers of alerts are listed too, but the page's data do not come through them.
   document.body.dataset.sources = down.some(({ name }) => !isReceiver(name)) ? "down" : "up";
+  document.body.toggleAttribute("data-cut-off", down.some(({ name }) => name === "board"));
   setText(banner, down.map((source) => source.message ?? `${sourceTitle(source)} not reachable since ${clock(Date.parse(source.since))} UTC.`).join(" "));
 }

@@ -40,6 +40,7 @@
  * @property {?string} file_name
  * @property {boolean} is_single_file
  * @property {boolean} is_undated
+ * @property {?string} first_seen
  * @property {?string} begin
  * @property {?string} physical_filter
  * @property {?string} object_name

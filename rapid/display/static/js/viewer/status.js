@@ -18,7 +18,7 @@ export function statusOf({ visible, cache, state, row }, scale, { missing, skipp
   const notes = isStored || skipped.includes(ccd) ? null : exposure.image(ccd, correction).value?.notes;
   const unmeasured = namesOf(visible.filter((shown) => !isProcessed(shown.ccd)).map((shown) => ({ shown })));
   return [
-    `${CHOICES.correction[correction] ?? "template"}${isCalibrated && correction !== "calibrated" ? ", sky-subtracted" : ""}, ${scale > 1 ? `binned ${scale} × ${scale}` : "full resolution"}`,
+    `${correction === "post_isr" ? document.querySelector("#kinds [value=post_isr]").textContent : (CHOICES.correction[correction] ?? "template")}${isCalibrated && correction !== "calibrated" ? ", sky-subtracted" : ""}, ${scale > 1 ? `binned ${scale} × ${scale}` : "full resolution"}`,
     skipped.length ? `${pluralize(skipped.length, "unprocessed CCD")}: zoom in, or choose them under “more”` : unmeasured.length && `${some(unmeasured)}: not measured, shown from the raw`,
     isStored && row?.rows_note && `${row.rows_note}: zoom in to fill the gaps`,
     ccd.sky && !ccd.is_angle_known && "▲ north is only assumed: the header has no ROTPA or WCS",

@@ -42,7 +42,7 @@ async function addStars(box, camera, found, viewer) {
   if (!result) return;
   const stars = await getJSON(productUrl(result.products.stars));
   if (box.dataset.detector !== String(found.detector) || box.hidden) return;
-  box.append(showStars(stars, camera, (at) => viewer.goTo(found.detector, { x: stars.x[at], y: stars.y[at] })));
+  box.querySelector(".stars-place").replaceWith(showStars(stars, camera, (at) => viewer.goTo(found.detector, { x: stars.x[at], y: stars.y[at] })));
 }
 
 function table(title, entries) {
@@ -74,7 +74,8 @@ function resultOf(result, camera) {
   return el("div", {},
     el("h2", { class: "subhead" }, `Pipeline ${pipelineTitle(result.pipeline)}`),
     makeDetectorOverview(result, camera),
-    ampsOf(result, camera),
+    result.products.stars ? el("div", { class: "stars-place" }) : null,
+    result.products.stars ? el("details", {}, el("summary", {}, "Amplifiers"), ampsOf(result, camera)) : ampsOf(result, camera),
     el("details", {}, el("summary", {}, "All metrics, timings, products and provenance"),
       el("div", { class: "columns" }, ...[table("Metrics", metrics), table("Timings", [...seconds, ...resources]), table("Products", products), table("Provenance", history)].filter(Boolean))));
 }

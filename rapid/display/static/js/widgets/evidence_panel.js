@@ -3,11 +3,13 @@
 import { el, getJSON } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
 import { isImported } from "../shared/imported.js";
+import { toDelivered } from "../shared/limit_scale.js";
+import { formatSizeLimit } from "../shared/sizes.js";
 import { makeComponentMap } from "./component_map.js";
 import { makeFieldMap } from "./field_map.js";
 import { mosaicOf, productUrl } from "./picture.js";
 import { makeStarStamps } from "./star_stamps.js";
-import { checkedValue, levelOf, limitOf } from "./verdict.js";
+import { checkedValue, limitOf } from "./verdict.js";
 import { makeActions } from "./verdict_actions.js";
 
 /** @import { Camera, Evidence, ExposureRow } from "../shared/types.js" */
@@ -21,21 +23,22 @@ const placeholder = (text) => el("p", { class: "placeholder" }, text);
 
 /**
  * @param {Evidence} evidence
- * @param {Camera["goals"]} goals
+ * @param {ExposureRow} row
  */
-function makeCheckTable({ checks, graded_causes: causes }, goals) {
+function makeCheckTable({ checks, graded_causes: causes }, row) {
   if (!checks.length && !causes.length) return [placeholder("No limits apply to this exposure.")];
-  /** @param {Evidence["checks"][number]} check */
-  const describeGoal = (check) =>
-    goals[check.requirement] ? `, goal ${levelOf(goals[check.requirement].value, check)}` : "";
-  const lines = checks.map((check) =>
-    el(
+  const lines = checks.map((check) => {
+    // The tiles have the FWHM as it was measured, and the goals. Conversions to the zenith are under Details.
+    const isFwhm = check.requirement === "image_quality" && check.value !== null;
+    const shown = isFwhm ? { ...check, title: "FWHM", value: toDelivered(Number(check.value), row) } : check;
+    const limit = isFwhm ? `at most ${formatSizeLimit(toDelivered(check.limit, row))}` : limitOf(check);
+    return el(
       "tr",
       { title: check.source },
-      el("th", { scope: "row" }, el("span", { class: "mark", "data-mark": check.judgement }, check.title)),
-      el("td", { class: "num" }, checkedValue(check), el("small", {}, limitOf(check), describeGoal(check))),
-    ),
-  );
+      el("th", { scope: "row" }, el("span", { class: "mark", "data-mark": check.judgement }, shown.title)),
+      el("td", { class: "num" }, checkedValue(shown), el("small", {}, limit)),
+    );
+  });
   const faults = causes.map(({ text, grade }) =>
     el("tr", {}, el("th", { scope: "row", colspan: 2 }, el("span", { class: "mark", "data-mark": grade }, text))),
   );
@@ -82,8 +85,6 @@ export class EvidencePanel {
     this.camera = camera;
     this.actions = find("#verdict-actions");
     this.content = new LatestContent(find("#evidence-view"));
-    // A camera with one CCD has a map of the FWHM in place of the focal plane.
-    this.fwhmMap = camera.detectors.length === 1 ? new LatestContent(find("#fwhm-map")) : null;
     this.buttons = [...find("#evidence-kinds").querySelectorAll("button")];
     for (const button of this.buttons) {
       button.addEventListener("click", () => {
@@ -104,10 +105,9 @@ export class EvidencePanel {
     this.actions.replaceChildren();
     if (!row?.version) {
       const text = row ? "Waiting for the verdict." : "No exposure yet.";
-      for (const content of [this.content, this.fwhmMap]) content?.fill(() => [placeholder(text)]);
+      this.content.fill(() => [placeholder(text)]);
       return;
     }
-    if (hasStars(row)) this.fwhmMap?.fill(() => makeFieldMap(row, "fwhm"));
     await this.content.fill(async () => {
       /** @type {Evidence} */
       const evidence = await getJSON(`/api/exposures/${row.exposure_id}/evidence`);
@@ -123,17 +123,24 @@ export class EvidencePanel {
     if (this.evidence) this.content.fill(() => this.makeView());
   }
 
-  makeView() {
+  async makeView() {
     const { evidence, exposure } = this;
     if (!evidence || !exposure) return [];
     const { row } = exposure;
     const isAvailable = (/** @type {string} */ kind) =>
       kind === "checks" || (kind === "components" ? evidence.components.length > 0 : hasStars(row));
     // The tiles already have the numbers of a good exposure. The stars of a single CCD cost no further image.
-    const prefersStars =
-      this.fwhmMap && row.headline.mark === "good" && typeof row.metrics.psf_fwhm_arcsec_median === "number";
-    const usual = evidence.kind === "checks" && prefersStars ? "stars" : evidence.kind;
-    const kind = [this.chosen, usual].find((name) => name && isAvailable(name)) ?? "checks";
+    const isGood = row.headline.mark === "good" && typeof row.metrics.psf_fwhm_arcsec_median === "number";
+    const usual = evidence.kind === "checks" && isGood && this.camera.detectors.length === 1 ? "fwhm" : evidence.kind;
+    let kind = [this.chosen, usual].find((name) => name && isAvailable(name)) ?? "checks";
+
+    // A map that nobody has asked for appears only if it has a pattern.
+    const request = this.content.nRequests;
+    let map = null;
+    if (kind === "transparency" || kind === "fwhm") map = await makeFieldMap(row, kind, { needsPattern: !this.chosen });
+    if (request !== this.content.nRequests) return [];
+    if (map?.length === 0) kind = "stars";
+
     if (kind !== this.shownKind) this.content.clear();
     this.shownKind = kind;
     for (const button of this.buttons) {
@@ -141,8 +148,8 @@ export class EvidencePanel {
       button.setAttribute("aria-pressed", String(button.value === kind));
     }
     if (kind === "stars") return makeStarStamps(exposure.row.exposure_id);
-    if (kind === "transparency" || kind === "fwhm") return makeFieldMap(row, kind);
-    if (kind === "checks") return makeCheckTable(evidence, this.camera.goals);
+    if (map) return map;
+    if (kind === "checks") return makeCheckTable(evidence, row);
     const mosaic = mosaicOf(exposure.products);
     return makeComponentMap(evidence, this.camera, mosaic ? productUrl(exposure.products[mosaic]) : null);
   }

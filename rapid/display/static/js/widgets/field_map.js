@@ -5,14 +5,14 @@ import { el, fit, getJSON, paintable, theme } from "../shared/dom.js";
 import { nameOf } from "../shared/exposure_names.js";
 import { describeFaults, outlineFault } from "../shared/fault_marks.js";
 import { enclose, fitFrame } from "../shared/focal_plane_frame.js";
-import { findLimit, findRange } from "../shared/limit_scale.js";
+import { findLimit } from "../shared/limit_scale.js";
 import { shownNumber } from "../shared/percent.js";
-import { hasPixelScale } from "../shared/sizes.js";
+import { formatSizeLimit, hasPixelScale } from "../shared/sizes.js";
 
 /** @import { ExposureRow, Rectangle } from "../shared/types.js" */
 /** @typedef {Rectangle & {detector_name: string, value: ?number}} Cell */
 
-const MIN_FWHM_SPAN = 0.3; // as a fraction of the median, so that a uniform field looks uniform
+const MIN_PATTERN = 0.15; // the range of the values, as a fraction of their median, below which a map shows only noise
 const N_STOPS = 10;
 const MIN_LABELLED_CELL_EM = 3;
 const EXPIRED = "The values within the CCDs of this exposure have expired.";
@@ -60,27 +60,27 @@ const sortedValues = (cells) => cells.flatMap(({ value }) => (value === null ? [
  * Return the elements of a map with its colour bar and caption.
  * @param {ExposureRow} row
  * @param {"fwhm" | "transparency"} quantity
+ * @param {{needsPattern?: boolean}} [options] With `needsPattern`, a uniform or empty map gives no elements.
  * @returns {Promise<HTMLElement[]>}
  */
-export async function makeFieldMap(row, quantity) {
+export async function makeFieldMap(row, quantity, { needsPattern = false } = {}) {
   const { exposure_id: exposureId, faults } = row;
   /** @type {{cells: Cell[], reference_id: ?number, has_expired_details: boolean}} */
   const map = await getJSON(`/api/exposures/${exposureId}/evidence/maps/${quantity}`);
   const { cells, reference_id: referenceId } = map;
   const values = sortedValues(cells);
   const isFwhm = quantity === "fwhm";
+  const [min, median, max] = [values[0], values[values.length >> 1], values[values.length - 1]];
+  if (needsPattern && !(max - min > MIN_PATTERN * median)) return [];
   if (!values.length) {
     const reason = isFwhm
       ? "There are too few stars for a map of the FWHM."
       : "A transparency map needs a reference catalogue, or stars in common with an earlier good exposure of this field.";
     return [el("p", { class: "placeholder" }, map.has_expired_details ? EXPIRED : reason)];
   }
-  const [min, median, max] = [values[0], values[values.length >> 1], values[values.length - 1]];
-  const margin = Math.max(MIN_FWHM_SPAN * median - (max - min), 0) / 2;
   const limit = findLimit(row, isFwhm ? "psf_fwhm_arcsec" : quantity);
   const scale = new ColourScale(values, { better: isFwhm ? "smaller" : "larger", limit });
-  const [ownLow, ownHigh] = isFwhm ? [min - margin, max + margin] : [0, 1.1];
-  const { low, high } = Object.assign(scale, limit ? findRange(limit) : { low: ownLow, high: ownHigh });
+  const { low, high } = scale;
   /** @param {number} value */
   const format = (value) => shownNumber(value, { key: quantity, decimals: 2 });
   const [title, unit] = isFwhm ? ["FWHM", hasPixelScale() ? "″" : " px"] : ["Transparency", " %"];
@@ -91,7 +91,7 @@ export async function makeFieldMap(row, quantity) {
   const caption = [
     spread,
     referenceId && `relative to ${nameOf(referenceId)}`,
-    limit && `limit ${format(limit)}${unit}`,
+    limit && `limit ${isFwhm ? formatSizeLimit(limit) : format(limit) + unit}`,
   ];
   const bar = el("i", { style: `background: linear-gradient(90deg, ${gradient})` });
   return [
@@ -99,7 +99,7 @@ export async function makeFieldMap(row, quantity) {
     el(
       "div",
       { class: "colour-bar" },
-      isFwhm ? format(low) : "worse",
+      `${isFwhm ? "" : "worse "}${format(Math.max(low, 0))}`,
       bar,
       `${format(high)}${unit}${isFwhm ? " worse" : ""}`,
     ),

@@ -43,6 +43,9 @@ export function isAdviceCurrent(row) {
   return document.body.dataset.nightState !== "ended" && !isQuiet;
 }
 
+/** Whether a newer exposure has taken the place of this one. */
+export const isEarlier = (row) => Boolean(last && row.version) && ![last.current_id, last.exposure_id].includes(row.exposure_id);
+
 /** Whether a later night has begun. */
 export const isPastNight = (dayObs) => last !== null && dayObs !== dayObsOf(last.exposure_id);
 

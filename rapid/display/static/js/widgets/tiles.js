@@ -4,6 +4,8 @@ import { findMetricCheck } from "../shared/checks.js";
 import { $, el, getJSON, setText, showTip } from "../shared/dom.js";
 import { firstOf, number } from "../shared/format.js";
 import { isPercent, shownNumber, shownUnit, shownValue } from "../shared/percent.js";
+import { toDelivered } from "../shared/limit_scale.js";
+import { formatSizeLimit } from "../shared/sizes.js";
 import { levelOf, limitOf } from "./verdict.js";
 
 /** Requirement of a verdict that limits a tile's number. */
@@ -12,10 +14,16 @@ const isLimitOf = (tile, { requirement }) => requirement === REQUIREMENTS[tile.i
 const SIGNS = { usable: "▲", bad: "✕" };
 
 /** Whether a number is within the verdict's limit, and within a site's own tolerance; null if neither says more. */
-export function stateOf(tile, value, headline) {
+export function stateOf(tile, value, row) {
   if (value === null) return null;
+  const { headline } = row;
   const missed = headline.missed.find((one) => isLimitOf(tile, one));
-  if (missed) return { state: missed.mark, text: `${SIGNS[missed.mark]} ${isPercent(tile) ? missed.text.replace(/[\d.]+/, (limit) => shownValue(Number(limit), tile)) : missed.text}` };
+  if (missed) {
+    const grade = headline.so_far ?? headline.mark; // A missed limit has the colour of the banner.
+    let text = isPercent(tile) ? missed.text.replace(/[\d.]+/, (limit) => shownValue(Number(limit), tile)) : missed.text;
+    if (missed.requirement === "image_quality" && row.checks.image_quality) text = `limit ${formatSizeLimit(toDelivered(row.checks.image_quality.limit, row))}`;
+    return SIGNS[grade] ? { state: grade, text: `${SIGNS[grade]} ${text}` } : { state: "missed", text };
+  }
   if (tile.low !== null || tile.high !== null) {
     const out = (tile.low !== null && value < tile.low) || (tile.high !== null && value > tile.high);
     return out ? { state: "bad", text: "✕ out of tolerance" } : { state: "ok", text: "● ok" };
@@ -35,8 +43,8 @@ export function showTile(box, tile, row, goals) {
     .map((quantity) => `${quantity.title} ${number(row.metrics[quantity.key], quantity.decimals)}${/^[″°]?$/.test(quantity.unit) ? "" : " "}${quantity.unit}`);
   box.toggleAttribute("data-empty", value === null);
   const goal = goals[REQUIREMENTS[tile.id]];
-  if (goal && value !== null && tile.id !== "sky") notes.splice(1, notes.length, `goal ${shownValue(goal.value, tile).replace(" ″", "″")}`);
-  const judged = stateOf(tile, value, row?.headline);
+  if (goal && value !== null && tile.id !== "sky") notes.splice(0, notes.length, `goal ${shownValue(tile.id === "seeing" ? toDelivered(goal.value, row) : goal.value, tile).replace(" ″", "″")}`);
+  const judged = stateOf(tile, value, row);
   for (const node of [note, box]) {
     if (judged) node.dataset.state = judged.state;
     else delete node.dataset.state;

@@ -4,12 +4,14 @@ import { isOutdated, listAcknowledged } from "../shared/advice.js";
 import { $, el, elsewhere, getJSON, setText } from "../shared/dom.js";
 import { markOf, number } from "../shared/format.js";
 import { isPercent, shownValue } from "../shared/percent.js";
+import { showStaleness } from "./currency.js";
 
 export const JUDGED = new Set(["good", "usable", "bad", "cannot_tell"]);
 
 const SIGNS = { good: "●", good_but: "◎", usable: "▲", bad: "✕", late: "▲", in_work: "◐" };
 const PAGE_TITLE = document.title;
 let titleOfVerdict = "";
+const isNow = () => document.body.classList.contains("now-page");
 
 /** Without a connection, the grade in the tab's title may be out of date. */
 function showTitle() {
@@ -35,16 +37,20 @@ export function insteadOf(said, row, { mark, word }) {
 export const markOutdated = (row) => $("#verdict").toggleAttribute("data-outdated", isOutdated(row));
 
 /** Paint the banner and the tab's title. `problem` is the reason why the next image would not be processed. */
-export function showVerdict(headline, problem = null, row = null) {
+export function showVerdict(headline, problem = null, row = null, staleness = null) {
   const box = $("#verdict");
   if (!box || !headline) return;
   box.dataset.mark = headline.mark;
   box.dataset.soFar = headline.so_far ?? "";
   showWord($(".word", box), headline);
-  titleOfVerdict = [`${SIGNS[markOf(headline)] ?? "○"} ${headline.word}`, row?.short_name, PAGE_TITLE].filter(Boolean).join(" · ");
+  showStaleness(staleness);
+  const newest = staleness?.newest ?? headline;
+  const tab = staleness?.kind === "waiting" ? "◐ Waiting" : `${SIGNS[markOf(newest)] ?? "○"} ${newest.word}`;
+  titleOfVerdict = [tab, !staleness && isNow() && row?.short_name, PAGE_TITLE].filter(Boolean).join(" · ");
   showTitle();
   box.dataset.plain = String(headline.is_plain);
-  setText($(".reason", box), headline.reason || (headline.mark === "good" && !headline.unchecked.length ? box.dataset.ifGood : ""));
+  const ifGood = Object.values(row?.checks ?? {}).some(({ value }) => value !== null) ? "All checks passed." : "No fault was found.";
+  setText($(".reason", box), headline.reason || (headline.mark === "good" && !headline.unchecked.length ? ifGood : ""));
   setText($(".advice", box), headline.advice);
   const news = problem && !(headline.reason && problem.startsWith(headline.reason)) ? [problem] : [];
   const lines = [...news, ...headline.also, ...headline.unchecked, ...headline.missing];

@@ -20,9 +20,10 @@ def test_now_shows_one_ccd_as_a_large_sharp_image_with_stars_and_a_map(address, 
     page = open_page(f"{address}/?exposure={FIELD}", width=1366, height=768)
     image = page.locator(f"#mosaic img[src*='{FIELD}/detectors']")
     expect(image).to_have_js_property("naturalWidth", sky.WIDTH)
-    assert image.bounding_box()["height"] > 350
+    assert image.bounding_box()["height"] > 450
     expect(page.locator("#plane")).to_be_hidden()
-    expect(page.locator("#fwhm-map canvas")).to_have_attribute(
+    page.locator("#evidence-kinds").get_by_role("button", name="FWHM").click()
+    expect(page.locator("#evidence-view canvas[role=img]")).to_have_attribute(
         "aria-label", re.compile(r"FWHM 0\.\d\d( to [01]\.\d\d)?″")
     )
     page.get_by_role("button", name="Stars", exact=True).click()

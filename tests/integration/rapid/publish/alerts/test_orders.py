@@ -8,7 +8,7 @@ from payloads.verdict.verdict import Cause, Evidence, NotMeasured, Verdict
 from rapid.alerts.exposures import AlertExposure
 from rapid.alerts.monitor import AlertMonitor
 from rapid.cli.status.advice import word_verdict
-from rapid.reports.handover import make_handover
+from rapid.reports.handover import make_handover, read_unsolved
 from rapid.reports.page import render_handover
 from rapid.stores.alerts.night_state import NightState, NightStateChange
 from rapid.stores.alerts.store import AlertStore
@@ -96,6 +96,19 @@ def test_the_terminal_gives_no_order_that_was_acknowledged(watch, results):
         summary = watch.summaries[-1].model_copy(update={"gathered_at": datetime.now(UTC)})
         results.put_summary(summary)
         assert words in word_verdict(summary.verdict, summary, results)
+
+
+def test_the_terminal_names_a_serious_problem_until_an_exposure_is_good(watch, results):
+    for _ in range(6):
+        watch.expose(make_defocus(60), focus_z_mm=1.0)
+    watch.set_night(NightState.ENDED)
+    for summary in watch.summaries:
+        results.put_summary(summary)
+    assert [alert.id for alert in read_unsolved(results, CAMERA)] == [1]
+
+    watch.expose(Verdict(judgement="good"))
+    results.put_summary(watch.summaries[-1])
+    assert read_unsolved(results, CAMERA) == []
 
 
 def test_an_order_does_not_return_while_the_exposure_after_its_move_is_processed(watch):
