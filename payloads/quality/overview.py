@@ -14,6 +14,8 @@ from payloads.quantiles import median
 
 MIN_SIDE_CELLS = 256
 """Minimum side to which an image is binned. The searches then take about a millisecond."""
+STREAK_CELL_PX = 4
+"""Side of a cell that holds the width of an ordinary streak."""
 DIFFUSE_CELLS = 15
 """Side of the square that light must fill to count as diffuse, in pixels of the overview (*cells*)."""
 MAX_PLAUSIBLE_GAIN = 2.0
@@ -60,11 +62,16 @@ class CoarseImage:
         return bool((mask_values & SAT).any(axis=1).mean() > 0.5)
 
 
-def make_overview(sky: SkyBackground, mask: NDArray[np.int32] | None) -> CoarseImage | None:
-    """Return the overview of an image; None if it has no sky or no noise."""
+def make_overview(sky: SkyBackground, mask: NDArray[np.int32] | None, *, n_ccds: int = 1) -> CoarseImage | None:
+    """Return the overview of an image; None if it has no sky or no noise.
+
+    The small CCDs of a mosaic are binned as their whole field would be, so that a streak is as thin and as clear.
+    """
     if sky.level is None or sky.block_noise <= 0.0:
         return None
-    factor = max(min(sky.subtracted_image.shape) // MIN_SIDE_CELLS, 1)
+    side_px = min(sky.subtracted_image.shape)
+    in_mosaic = min(side_px * min(math.isqrt(n_ccds), 4) // MIN_SIDE_CELLS, STREAK_CELL_PX // sky.bin_factor)
+    factor = max(side_px // MIN_SIDE_CELLS, in_mosaic, 1)
     height, width = (side // factor for side in sky.subtracted_image.shape)
     pixels = average_blocks(sky.subtracted_image, factor)
     if sky.n_bad_px:

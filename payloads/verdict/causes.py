@@ -445,6 +445,18 @@ class CauseKind(StrEnum):
          "several": Message("Unstable bias in {n} amplifiers: {names:names}", Advice.REPORT_AMPLIFIERS),
          "most": Message("The camera's bias level jumps during the readout", Advice.IF_CAMERA_FAILS)},
         explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
+    CHANGED_GAIN = "changed_gain", CauseSpec(
+        "Changed gain", "The signal and the noise of an amplifier differ from those of the others by the same factor.",
+        {"one": Message("Changed gain in amplifier {names:names}", Advice.REPORT_AMPLIFIERS),
+         "several": Message("Changed gain in {n} amplifiers: {names:names}", Advice.REPORT_AMPLIFIERS),
+         "most": Message("The gains of most amplifiers have changed", Advice.IF_CAMERA_FAILS)},
+        explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
+    WRONG_PIXELS = "wrong_pixels", CauseSpec(
+        "Wrong pixels", "A CCD shows other stars than it should, a shifted image, or its earlier pixels.",
+        {"foreign": Message("Wrong stars on {names:names}: the readout may be swapped or shifted", Advice.REPORT_AMPLIFIERS),
+         "shifted": Message("Shifted readout of {names:names}", Advice.REPORT_AMPLIFIERS),
+         "repeated": Message("An earlier image was sent again by {names:names}", Advice.REPORT_AMPLIFIERS)},
+        explains=(USABLE, TIME), is_always_reported=True, group=CAMERA)
     EXCESS_NOISE = "excess_noise", CauseSpec(
         "Excess noise", "The pixels scatter more than the sky level and this night's other exposures explain.",
         {"moderate": Message("Excess noise: {growth:percent} more than the sky background explains", Advice.IF_NOISY),

@@ -30,6 +30,8 @@ GOOD_ELLIPTICITY, BAD_ELLIPTICITY = (0.3, 0.35), 0.5
 LEARNED_LIMIT_REASON = "No limit is set, so the exposure is compared with {count} others from this telescope."
 FEW_EXPOSURES_REASON = "No limit is set, and this telescope has only one or two other exposures to compare with."
 NO_BASELINE_REASON = "No limit is set, and this telescope has no earlier exposures yet. Only an obvious fault counts."
+LACKING_SUFFIX = ":lacking"
+"""Appended to the name of a limited metric, it names the text that says how many CCDs have no value for it."""
 MIN_TYPO_SIMILARITY = 0.8
 """Similarity from which a measured metric is suggested in place of a missing one."""
 
@@ -233,9 +235,11 @@ def list_unmeasured(signals: Signals) -> list[NotMeasured]:
     if features.psf is not None and features.setup.monitor_arcsec is None:
         unmeasured.append(("seeing_monitor", "Seeing monitor", "neither the header nor the site's monitor has a value"))
     for metric, entry in find_nearest_limits(signals).items():
+        title = entry.title or describe(metric).title
         if _read_number(signals, metric) is None:
-            title = entry.title or describe(metric).title
             unmeasured.append((UnmeasuredCode.METRIC, title, _explain_missing_metric(signals, metric)))
+        elif ccds := signals.metrics.get(metric + LACKING_SUFFIX):
+            unmeasured.append((UnmeasuredCode.METRIC, f"{title} on {ccds}", f"the metric {metric} has no value there"))
     return [NotMeasured(code=code, what=what, why=why) for code, what, why in unmeasured]
 
 

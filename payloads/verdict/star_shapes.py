@@ -33,7 +33,7 @@ def has_doubles(features: Features) -> bool:
     sources = features.sources
     if sources is None or sources.double_distance_arcsec is None:
         return False
-    n_per_ccd = min(sources.n_sources / max(features.electronics.n_results, 1), N_SOURCES_FOR_DOUBLES)
+    n_per_ccd = min(sources.n_sources / max(features.electronics.n_measured, 1), N_SOURCES_FOR_DOUBLES)
     return sources.double_fraction > min(MIN_DOUBLE_FRACTION + CHANCE_DOUBLES / max(n_per_ccd, 1.0), 0.5)
 
 

@@ -177,7 +177,7 @@ class ExposureTable:
     has_rings, has_trails = Column(has_rings), Column(has_trails)
     has_doubtful_psf = Column("has_doubtful_psf")
 
-    n_ccds = Column("electronics.n_results", is_positive=True)
+    n_ccds = Column("electronics.n_measured", is_positive=True)
     is_spectrum = Column("is_spectrum")
     n_sources = Column("sources.n_sources")
     n_stars = Column("sources.n_stars")

@@ -1,13 +1,15 @@
 """Collect the metrics of an exposure that a site's requirements can name, and convert them to present units."""
 
+import math
 import re
 import statistics
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Collection, Iterable
 from typing import Any
 
 from payloads.measured import find_metric
 from payloads.verdict.features.models import Features
 from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
+from payloads.verdict.limits import LACKING_SUFFIX
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.metrics import split_metric_name
 from rapid.stores.results.models import ExposureSummary
@@ -27,12 +29,14 @@ CHARGE_METRICS = re.compile(r"sky_(level|noise|gradient)_e")
 """The metrics of an image of the sky that are proportional to the pixel scale, and to the gain."""
 
 
-def collect_metrics(summary: ExposureSummary, names: Iterable[str], results: ResultsStore) -> dict[str, Any]:
+def collect_metrics(summary: ExposureSummary, names: Collection[str], results: ResultsStore) -> dict[str, Any]:
     """Return the header values and the metrics of a summary.
 
     If some ``names`` are not among them, they are looked for in the exposure's other pipelines and in its detectors.
     """
     metrics = summary.info | summary.metrics
+    if len(summary.finished) > 1:
+        metrics |= {name + LACKING_SUFFIX: _describe_lack(name, summary, results) for name in names}
     missing = [name for name in names if find_metric(metrics, name) is None]
     if not missing:
         return metrics
@@ -63,13 +67,25 @@ def convert_units(metrics: dict[str, Any], factors: tuple[float, float] | None) 
 
 def _compute_statistics(names: Iterable[str], summary: ExposureSummary, results: ResultsStore) -> dict[str, float]:
     """Return those of some statistics for which the detectors have values. A boolean counts as 0 or 1."""
-    computed, finished = {}, summary.finished
+    computed = {}
     for name in names:
-        metric, statistic = split_metric_name(name)
-        if statistic not in STATISTICS:
-            metric, statistic = name, "median"
-        by_detector = results.read_metric(summary, metric)
-        values = [value for detector in finished if isinstance(value := by_detector.get(detector), int | float)]
+        statistic, values = _read_values(name, summary, results)
         if values:
             computed[name] = float(STATISTICS[statistic](values))
     return computed
+
+
+def _describe_lack(name: str, summary: ExposureSummary, results: ResultsStore) -> str | None:
+    """Return how many CCDs have no value for a limit, if some have one."""
+    n_values, n_ccds = len(_read_values(name, summary, results)[1]), len(summary.finished)
+    return f"{n_ccds - n_values} of {n_ccds} CCDs" if 0 < n_values < n_ccds else None
+
+
+def _read_values(name: str, summary: ExposureSummary, results: ResultsStore) -> tuple[str, list[float]]:
+    """Return the statistic that a name asks for, and the values of the detectors that have one."""
+    metric, statistic = split_metric_name(name)
+    if statistic not in STATISTICS:
+        metric, statistic = name, "median"
+    by_detector = results.read_metric(summary, metric)
+    values = (by_detector.get(detector) for detector in summary.finished)
+    return statistic, [value for value in values if isinstance(value, int | float) and math.isfinite(value)]

@@ -152,6 +152,7 @@ def measure_features(
         },
         references=_find_references(summary, setup, tonight, results, store),
         other_filter=_find_same_sky_in_other_filter(summary, setup, tonight, results),
+        earlier=tonight,
         late_detectors=_find_late_detectors(summary, _read_earlier_summaries(summary, store, results)),
     )
     return _complete(features, summary, store, requirements)
@@ -346,12 +347,17 @@ def _find_references(
         and not (earlier_features.has_wrong_filter or earlier_features.electronics.has_swapped_parts)
     ]
 
-    def rank(earlier_features: Features) -> tuple[bool, bool, bool, float]:
+    # If CCDs of two exposures have disagreed, either may be wrong. One that a third has confirmed is then preferred.
+    is_disputed = any(record.electronics.wrong_pixels for record, _ in candidates)
+
+    def rank(earlier_features: Features) -> tuple[bool, bool, bool, bool, bool, float]:
         other = earlier_features.setup
         return (
             setup.has_same_pointing(other),
             setup.has_similar_exposure_time(other),
             setup.target == other.target,
+            is_disputed and earlier_features.has_tied_photometry,
+            not earlier_features.electronics.wrong_pixels,
             _rate_reference(earlier_features),
         )
 

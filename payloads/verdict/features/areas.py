@@ -103,14 +103,8 @@ class AreaMeasurements:
         return right, up, relative_radius
 
 
-def read_areas(rows: Sequence[DetectorLike], camera: Camera, *, is_broken: Mask) -> AreaMeasurements:
-    """Return the areas of the detectors. An area without a measured value gets the value of its CCD.
-
-    Parameters
-    ----------
-    is_broken : ndarray of shape (n_detectors, 1)
-        Whether a detector's electronics are faulty, so that it has no usable pixels.
-    """
+def read_areas(rows: Sequence[DetectorLike], camera: Camera) -> AreaMeasurements:
+    """Return the areas of the detectors. An area without a measured value gets the value of its CCD."""
 
     def metric(name: str) -> Array:
         return read_column(rows, name)[:, None]
@@ -142,9 +136,9 @@ def read_areas(rows: Sequence[DetectorLike], camera: Camera, *, is_broken: Mask)
         psf_fwhm_arcsec=_percentile(fwhm, 50.0),
         x_deg=x_deg,
         y_deg=y_deg,
-        usable=np.where(is_broken, 0.0, column("usable", 1.0)),
+        usable=column("usable", 1.0),
         streaked=column("streaked", 0.0),
-        sky_e=np.where(is_broken, math.nan, column("sky_e", metric("sky_level_e"))),
+        sky_e=column("sky_e", metric("sky_level_e")),
         dark=column("dark", 1.0),
         # If only some rows of a CCD were measured, use the number of sources. That of stars is capped and cannot be scaled.
         n_stars=n_sources if (measured_row_fraction < 1.0).any() else np.sqrt(column("n_stars", math.nan) * n_sources),

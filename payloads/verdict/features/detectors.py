@@ -89,7 +89,7 @@ def measure_electronics(
         },
         is_level_known=is_sky_level_known(rows),
     )
-    known = _list_known_faulty_amps(camera)
+    known = list_known_faulty_amps(camera)
     dead, noisy, unstable = (
         tuple(name for name in names if name not in known) for names in (faults.dead, faults.noisy, faults.jumping)
     )
@@ -112,7 +112,8 @@ def measure_electronics(
     )
 
 
-def _list_known_faulty_amps(camera: Camera) -> set[str]:
+def list_known_faulty_amps(camera: Camera) -> set[str]:
+    """Return the amplifiers that the camera's definition lists as faulty."""
     return {f"{fault.detector} {fault.amp}" for fault in camera.known_faults if fault.amp}
 
 
@@ -121,16 +122,3 @@ def measure_saturation(rows: Sequence[DetectorLike], camera: Camera) -> Array:
     n_saturated = np.nan_to_num(np.fmax(read_column(rows, "n_saturated"), read_column(rows, "n_saturated_px")))
     n_pixels = np.array([camera.by_id[row.detector].width * camera.by_id[row.detector].height for row in rows])
     return np.asarray(n_saturated / n_pixels)
-
-
-def measure_faulty_fractions(rows: Sequence[DetectorLike], camera: Camera, electronics: Electronics) -> Array:
-    """Return the fraction of each detector's amplifiers that are certainly faulty, or known to be."""
-    faulty = {
-        *_list_known_faulty_amps(camera),
-        *electronics.dead,
-        *(() if electronics.is_nominal_guessed else (*electronics.noisy, *electronics.unstable)),
-    }
-    if not faulty:
-        return np.zeros(len(rows))
-    names = [[f"{camera.by_id[row.detector].name} {amp}" for amp in row.amps] for row in rows]
-    return np.array([len(faulty.intersection(amps)) / max(len(amps), 1) for amps in names])

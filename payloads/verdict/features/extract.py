@@ -17,7 +17,6 @@ from payloads.verdict.features.contradictions import check_setup
 from payloads.verdict.features.detectors import (
     count_pending,
     measure_electronics,
-    measure_faulty_fractions,
     measure_saturation,
 )
 from payloads.verdict.features.exchanged_parts import has_exchanged_parts
@@ -30,7 +29,6 @@ from payloads.verdict.features.inputs import (
 )
 from payloads.verdict.features.models import (
     CATALOGUE_SYSTEM,
-    Electronics,
     Estimate,
     ExposureSetup,
     Features,
@@ -54,18 +52,16 @@ from payloads.verdict.features.psf import (
     measure_psf,
     measure_sources,
 )
-from payloads.verdict.features.quorum import Consensus, find_consensus
+from payloads.verdict.features.quorum import MEASUREMENTS, Consensus, find_consensus
 from payloads.verdict.features.regions import find_regions
 from payloads.verdict.features.setup import read_setup
+from payloads.verdict.features.soundness import find_sound_parts, read_seams
 from payloads.verdict.features.telescope_state import read_telescope_state
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.star_shapes import MIN_RING_OR_TRAIL_FRACTION
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-
-MIN_BROKEN_FRACTION = 0.5
-"""Fraction of faulty amplifiers at which a whole CCD counts as unusable."""
 
 
 @dataclass(frozen=True)
@@ -94,6 +90,7 @@ def extract_features(
     auxiliary: Mapping[str, Any] | None = None,
     references: Iterable[ReferenceExposure] = (),
     other_filter: ReferenceExposure | None = None,
+    earlier: Sequence[Features] = (),
     late_detectors: frozenset[int] = frozenset(),
     is_provisional: bool = False,
 ) -> Features:
@@ -111,6 +108,8 @@ def extract_features(
         Earlier exposures of the same field and filter, the best first. The iterator is consumed only until one matches.
     other_filter
         A recent exposure in another filter with the same sky level, to test whether the filter really changed.
+    earlier
+        The night's earlier exposures, whose pixels a CCD may repeat.
     late_detectors
         Detectors whose raws have not arrived, but are not yet overdue.
     is_provisional
@@ -124,36 +123,42 @@ def extract_features(
         return _describe_unmeasured_spectrum(exposure, header_setup, late_detectors)
 
     n_pending = count_pending(summary, camera, late_detectors)
-    consensus = find_consensus(rows, {**(auxiliary or {}), **summary.metrics}, n_pending=n_pending)
+    metrics = {**(auxiliary or {}), **summary.metrics}
+    witnesses, references, second_references = tee(references, 3)
+    consensus, psf, setup, flux = _measure_stars(exposure, metrics, header_setup, references, n_pending=n_pending)
 
-    psf = measure_psf(consensus.metrics, consensus.rows, header_setup)
-    setup = check_setup(header_setup, psf, consensus.rows)
-    if psf is not None and not (is_provisional or n_pending or setup.is_defocused):
-        psf = _with_blur_budget(psf, exposure, consensus, setup)
-
-    references, witnesses = tee(references)
     has_swapped_parts = _has_swapped_parts(exposure, consensus, setup, witnesses)
     electronics = measure_electronics(
         summary, camera, rows, late_detectors=late_detectors, has_swapped_parts=has_swapped_parts
     )
+    sound = find_sound_parts(flux.rows, camera, electronics, earlier)
+    if sound.left_out:
+        exposure = replace(exposure, rows=sound.select(rows))
+        metrics |= {f"{name}_median": finite_median(read_column(exposure.rows, name)) for name in MEASUREMENTS}
+        consensus, psf, setup, flux = _measure_stars(
+            exposure, metrics, header_setup, second_references, n_pending=n_pending
+        )
 
-    flux = _measure_flux(exposure, consensus, references, setup=setup, psf=psf)
+    if psf is not None and not (is_provisional or n_pending or setup.is_defocused):
+        psf = _with_blur_budget(psf, exposure, consensus, setup)
     sources = measure_sources(consensus, flux, header_setup, camera)
     if psf and sources and _are_hits(psf, sources, setup):
         psf = None
-        flux = FluxMeasurement(rows, reason="there are too few stars")
+        flux = FluxMeasurement(exposure.rows, reason="there are too few stars")
         sources = _without_stars(sources)
 
     dark_sky_e_s = find_dark_sky_e_s(requirements.dark_sky_e_s.get(camera.name, {}), setup.configuration, setup.band)
-    background = measure_background(consensus.metrics, consensus.rows, setup, camera, dark_sky_e_s=dark_sky_e_s)
+    background = measure_background(
+        consensus.metrics, sound.select(consensus.rows), setup, camera, dark_sky_e_s=dark_sky_e_s
+    )
     dark_level_e = background.dark_level_e if background else None
-    regions, best_region_mag = _measure_regions(flux.rows, camera, setup, electronics, dark_level_e=dark_level_e)
+    regions, best_region_mag = _measure_regions(sound.select(flux.rows), camera, setup, dark_level_e=dark_level_e)
 
     return Features(
         exposure_id=exposure.exposure_id,
         day_obs=exposure.day_obs,
         setup=setup,
-        electronics=electronics,
+        electronics=sound.electronics,
         sources=sources,
         psf=psf,
         photometry=_describe_photometry(exposure, flux, best_region_mag=best_region_mag, other_filter=other_filter),
@@ -162,6 +167,20 @@ def extract_features(
         regions=regions,
         telescope=read_telescope_state(summary.info, consensus.metrics),
     )
+
+
+def _measure_stars(
+    exposure: _Exposure,
+    metrics: Mapping[str, Any],
+    header_setup: ExposureSetup,
+    references: Iterable[ReferenceExposure],
+    *,
+    n_pending: int,
+) -> tuple[Consensus, Psf | None, ExposureSetup, FluxMeasurement]:
+    consensus = find_consensus(exposure.rows, metrics, n_pending=n_pending)
+    psf = measure_psf(consensus.metrics, consensus.rows, header_setup)
+    setup = check_setup(header_setup, psf, consensus.rows)
+    return consensus, psf, setup, _measure_flux(exposure, consensus, references, setup=setup, psf=psf)
 
 
 def _describe_unmeasured_spectrum(
@@ -190,7 +209,7 @@ def _has_swapped_parts(
     exposure: _Exposure, consensus: Consensus, setup: ExposureSetup, references: Iterable[ReferenceExposure]
 ) -> bool:
     """Return whether a seam, or the stars of an earlier exposure, show that parts of the image have changed places."""
-    if any(row.metrics.get(f"seam_{axis}_px") is not None for row in consensus.rows for axis in ("row", "column")):
+    if exposure.rows and all(read_seams(exposure.rows)):
         return True
     if not exposure.rows or uses_catalogue(consensus.rows) or setup.is_defocused:
         return False
@@ -260,16 +279,13 @@ def _measure_regions(
     rows: Sequence[DetectorLike],
     camera: Camera,
     setup: ExposureSetup,
-    electronics: Electronics,
     *,
     dark_level_e: float | None,
 ) -> tuple[dict[RegionKind, Region], float]:
     """Return the regions with a loss, and the dimming of the unaffected areas relative to the whole field [mag]."""
     if not rows:
         return {}, 0.0
-    faulty_amp_fraction = measure_faulty_fractions(rows, camera, electronics)
-    is_broken = faulty_amp_fraction >= MIN_BROKEN_FRACTION
-    areas = read_areas(rows, camera, is_broken=is_broken[:, None])
+    areas = read_areas(rows, camera)
     factors = compare_areas(areas, dark_sky_e=dark_level_e, unvignetted_radius_deg=camera.unvignetted_radius_deg)
     if setup.is_defocused:
         factors = factors.without_psf_losses()
@@ -278,7 +294,7 @@ def _measure_regions(
         areas,
         factors,
         camera,
-        explained=np.where(is_broken, 1.0, faulty_amp_fraction) + np.nan_to_num(read_column(rows, "margin_fraction")),
+        explained=np.nan_to_num(read_column(rows, "margin_fraction")),
         saturated=measure_saturation(rows, camera),
         has_trails_or_doubles=find_trailed_or_doubled_detectors(rows),
     )

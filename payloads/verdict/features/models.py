@@ -311,6 +311,13 @@ class Electronics(StoredRecord):
     dead: tuple[str, ...] = ()
     noisy: tuple[str, ...] = ()
     unstable: tuple[str, ...] = ()
+    off_gain: tuple[str, ...] = Field(default=(), exclude_if=not_)
+    unsound: dict[str, str] = Field(
+        default={},
+        exclude_if=not_,
+        description="The fault of each CCD that is left out: `amplifiers`, `repeated`, `shifted` or `foreign`.",
+    )
+    fingerprints: str = Field(default="", exclude_if=not_, description="A word for the pixels of each CCD of a mosaic.")
     has_swapped_parts: bool = Field(default=False, description="Whether two parts of an image have changed places.")
     silent_fraction: float = Field(default=0.0, description="Fraction of the amplifiers that show no read noise.")
     saturated_fraction: float = Field(
@@ -324,8 +331,18 @@ class Electronics(StoredRecord):
 
     @property
     def faulty(self) -> tuple[str, ...]:
-        """The dead, the noisy and the unstable amplifiers."""
-        return self.dead + self.noisy + self.unstable
+        """The amplifiers with any fault."""
+        return self.dead + self.noisy + self.unstable + self.off_gain
+
+    @property
+    def n_measured(self) -> int:
+        """The number of CCDs on which the sky was measured."""
+        return self.n_results - len(self.unsound) or self.n_results
+
+    @property
+    def wrong_pixels(self) -> dict[str, str]:
+        """The faults of the CCDs that work, but do not show their part of the sky."""
+        return {name: fault for name, fault in self.unsound.items() if fault != "amplifiers"}
 
 
 class Units(NamedTuple):

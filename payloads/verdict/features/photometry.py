@@ -6,7 +6,7 @@ exposure is tied to it through an earlier one. `payloads.verdict.signals.light` 
 
 import math
 from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -119,7 +119,7 @@ def measure_against_references(
         return FluxMeasurement(rows, reason="the header has no exposure time")
     unmatched_comparisons = []
     for reference in (item for item in references if item.features.setup.exposure_time_s):
-        comparison = StarComparison(rows, info, reference, camera)
+        comparison = StarComparison(rows, info, _keep_sound(reference, camera), camera)
         if (dimming := comparison.measure_dimming()) is not None:
             is_vignetted = _has_other_vignetting(comparison, setup)
             if dimming.value > -MAX_BRIGHTENING_MAG:
@@ -154,6 +154,14 @@ def measure_against_references(
         n_known,
         is_recognised=False if is_wrong_field else None,
     )
+
+
+def _keep_sound(reference: ReferenceExposure, camera: Camera) -> ReferenceExposure:
+    electronics = reference.features.electronics
+    if electronics.n_measured == electronics.n_results:
+        return reference
+    left_out = {camera.by_name[name].id for name in electronics.unsound.keys() & camera.by_name.keys()}
+    return replace(reference, rows=[row for row in reference.rows if row.detector not in left_out])
 
 
 def has_same_fluxes(

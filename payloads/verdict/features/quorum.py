@@ -36,7 +36,7 @@ MEASUREMENTS = (
     "psf_trefoil2", "n_psf_stars", "n_stars", "n_star_like", "n_sources", "n_rings", "source_axis_ratio",
     "ring_diameter_px", "trail_length_arcsec", "double_distance_arcsec", "displaced_flux_distance_arcsec",
     "transparency", "zero_point_error_mag", "n_catalogue_stars", "n_astrometry_stars", "pointing_offset_ra_arcsec",
-    "pointing_offset_dec_arcsec", "sky_level_e", "sky_noise_e", "sky_crowding", "seam_row_px", "seam_column_px",
+    "pointing_offset_dec_arcsec", "sky_level_e", "sky_noise_e", "sky_crowding",
 )  # fmt: skip
 
 

@@ -34,6 +34,8 @@ The ranks are uncertain, because some stars may be saturated or off the CCDs in 
 """
 VARIABLE_STAR_ERROR_MAG = 0.06
 """Additional error of a measurement from one or two stars, which may be variable."""
+MAX_EXACT_SHIFT = 0.2
+"""Shift of the stars, relative to the radius of a CCD, up to which they match even if the CCDs' positions are inexact."""
 CORE_NOISE_RATIO, CORE_ERROR_MAG = 0.5, 0.03
 """Noise of a core magnitude relative to that of an aperture magnitude, and its error from changes of the PSF."""
 
@@ -229,10 +231,22 @@ class StarComparison:
         n_measured = np.bincount(current.row, np.isfinite(current.mag), n_rows)
         has_other_stars = n_measured > np.bincount(row, np.isfinite(reference_mag), n_rows) / 2
         n_known = np.where(np.isnan(ccd_mag) & has_other_stars, 0, np.bincount(row, minlength=n_rows))
-        return [
+        compared = [
             _with_flux(result, float(ccd_mag[index]), int(n_known[index]), columns, first_area=N_AREAS * index)
             for index, result in enumerate(self.rows)
         ]
+
+        earlier_noise = {result.detector: result.metrics.get("sky_noise_e") for result in self.reference.rows}
+        for result in compared:
+            if (noise := result.metrics.get("sky_noise_e")) and earlier_noise.get(result.detector):
+                result.metrics["sky_noise_change"] = noise / earlier_noise[result.detector]
+
+        if self.shift_arcsec < MAX_EXACT_SHIFT * 3600.0 * _lay_out_detectors(self.camera).reach_deg:
+            n_matchable = np.minimum(n_measured, np.bincount(row, np.isfinite(reference_mag), n_rows))
+            n_found = np.bincount(row, is_matched, n_rows)
+            for index in np.flatnonzero(n_matchable >= 2 * MIN_STARS_PER_AREA):
+                compared[index].metrics["matched_fraction"] = float(n_found[index] / n_matchable[index])
+        return compared
 
 
 def _find_nearest(index: NDArray[np.intp], other: NDArray[np.intp], distance2: Array, n: int) -> NDArray[np.intp]:

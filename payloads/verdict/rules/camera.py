@@ -1,6 +1,7 @@
 """The rules for faults of the camera and of its data."""
 
 from dataclasses import replace
+from statistics import mode
 
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.models import Estimate, RegionKind
@@ -75,6 +76,21 @@ def find_noisy_amplifiers(signals: Signals) -> Finding | None:
 def find_unstable_amplifiers(signals: Signals) -> Finding | None:
     """Find amplifiers whose bias level jumps."""
     return _find_faulty_amplifiers(signals, "unstable")
+
+
+@rule(CauseKind.CHANGED_GAIN)
+def find_changed_gains(signals: Signals) -> Finding | None:
+    """Find amplifiers whose signal and noise differ from those of the others by the same factor."""
+    return _find_faulty_amplifiers(signals, "off_gain")
+
+
+@rule(CauseKind.WRONG_PIXELS)
+def find_wrong_pixels(signals: Signals) -> Finding | None:
+    """Find CCDs that do not show their own part of the sky in this exposure."""
+    electronics = signals.features.electronics
+    if not (faults := electronics.wrong_pixels):
+        return None
+    return _describe_components(mode(faults.values()), "CCDs", tuple(sorted(faults)), electronics.n_expected)
 
 
 @rule(CauseKind.MISSING_DETECTORS)

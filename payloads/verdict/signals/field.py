@@ -30,9 +30,9 @@ class FieldSignals:
     regions
         The regions whose loss of effective exposure time is significantly above its baseline.
     faulty_amplifiers
-        The amplifiers that are ``dead``, ``noisy`` or ``unstable``.
+        The amplifiers that are ``dead``, ``noisy``, ``unstable`` or ``off_gain``.
     working_fraction
-        The fraction of the expected field that is neither a missing CCD nor a faulty amplifier.
+        The fraction of the expected field that is neither a missing or faulty CCD nor a faulty amplifier.
     """
 
     def __init__(self, night: Night, usual: UsualValues, sky: SkySignals, thresholds: Thresholds) -> None:
@@ -45,14 +45,17 @@ class FieldSignals:
         self.regions = {kind: region for kind, region in regions.items() if self._is_abnormal(kind, region)}
         self.is_even = self.regions.keys() <= {RegionKind.STREAK}
 
-        self.faulty_amplifiers = {fault: self._find_faulty(fault) for fault in ("dead", "noisy", "unstable")}
+        self.faulty_amplifiers = {
+            fault: self._find_faulty(fault) for fault in ("dead", "noisy", "unstable", "off_gain")
+        }
         self.working_fraction = self._measure_working_fraction()
 
     def _measure_working_fraction(self) -> float:
         electronics = self._night.features.electronics
-        n_faulty = sum(map(len, self.faulty_amplifiers.values()))
+        amplifiers, wrong_ccds = set().union(*self.faulty_amplifiers.values()), electronics.wrong_pixels
+        n_faulty = sum(name.partition(" ")[0] not in wrong_ccds for name in amplifiers)
         faulty_fraction = min(n_faulty / max(electronics.n_amplifiers, 1), 1.0)
-        n_lost_ccds = len(electronics.missing) + faulty_fraction * electronics.n_results
+        n_lost_ccds = len(electronics.missing) + len(wrong_ccds) + faulty_fraction * electronics.n_results
         return 1.0 - n_lost_ccds / max(electronics.n_expected, 1)
 
     def _is_abnormal(self, kind: RegionKind, region: Region) -> bool:
@@ -93,7 +96,7 @@ class FieldSignals:
         return kinds
 
     def _find_faulty(self, fault: str) -> tuple[str, ...]:
-        """If the nominal read noises are guesses, an amplifier is noisy or unstable only if it was normal at first."""
+        """If the nominal values are guesses, an amplifier that is not dead is faulty only if it was normal at first."""
         electronics = self._night.features.electronics
         names: tuple[str, ...] = getattr(electronics, fault)
         if not names or fault == "dead" or not electronics.is_nominal_guessed:
@@ -127,16 +130,13 @@ class FieldSignals:
 
         in_regions = sum(region.unusable for region in self.regions.values())
         unusable = min(max(in_regions, self._sky.shadow.dark_fraction), 1.0)
-        return max(self.working_fraction - unusable * electronics.n_results / electronics.n_expected, 0.0)
+        return max(self.working_fraction - unusable * electronics.n_measured / electronics.n_expected, 0.0)
 
     @property
     def repeated_exposure(self) -> int | None:
-        """The id of a recent exposure whose measurements are all exactly the same, as they are only for the same pixels."""
+        """The id of an earlier exposure whose measurements are all exactly the same, as they are only for the same pixels."""
         table = self._night.table
         rows = self._night.peers.comparable & self._night.peers.earlier
-        older = np.flatnonzero(rows)[:-MIN_BASELINE_EXPOSURES]
-        rows[older] = False
-
         for column in (table.level_e, table.noise_e, table.fwhm, table.ellipticity):
             rows &= column == self._night.own(column)
         return next((record.exposure_id for record in table.select(rows)), None)

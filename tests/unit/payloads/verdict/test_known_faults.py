@@ -4,8 +4,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from payloads.verdict.features.detectors import measure_electronics, measure_faulty_fractions
+from payloads.verdict.features.detectors import measure_electronics
 from payloads.verdict.features.inputs import DetectorRow
+from payloads.verdict.features.soundness import find_sound_parts
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
 
@@ -43,4 +44,4 @@ def test_only_a_newly_dead_amplifier_is_reported_but_both_explain_an_empty_area(
     rows = [DetectorRow(detector.id, {}, amps)]
     electronics = measure({}, rows)
     assert electronics.dead == ("R03_S11 C05",)
-    assert measure_faulty_fractions(rows, CAMERA, electronics).tolist() == [2 / 16]
+    assert find_sound_parts(rows, CAMERA, electronics, ()).faulty_areas[detector.id].sum() >= 4
