@@ -30,7 +30,7 @@ def find_margin(
 
     A shifted or rotated image fills a convex part of its frame. A failed readout leaves only whole rows or only whole
     columns empty, so such a margin counts only if the header says that the image was processed. If the image ``is_part``
-    of a mosaic, it may hold most of the margin.
+    of a mosaic, it may hold most of the margin, and a slightly slanted piece of its edge.
     """
     no_data = NOT_FOR_STATISTICS & ~SAT
     corners = np.ix_((0, -1), (0, -1))
@@ -43,10 +43,9 @@ def find_margin(
     outlines, _ = cv2.findContours(has_data.view(np.uint8), cv2.RETR_EXTERNAL, cv2.CHAIN_APPROX_SIMPLE)
     is_inside = cv2.fillConvexPoly(np.zeros(image.shape, np.uint8), cv2.convexHull(np.concatenate(outlines)), (1,)) > 0
     # A readout can stop within a row, so one row or column is no margin.
-    n_beside_lines = min(
-        np.count_nonzero(~is_inside[is_inside.any(axis=1)]), np.count_nonzero(~is_inside[:, is_inside.any(axis=0)])
-    )
-    is_aligned = is_processed or n_beside_lines >= is_inside.any(axis=0).sum()
+    n_in_rows = np.count_nonzero(~is_inside[is_inside.any(axis=1)])
+    n_in_columns, width = np.count_nonzero(~is_inside[:, is_inside.any(axis=0)]), is_inside.any(axis=0).sum()
+    is_aligned = is_processed or (n_in_rows >= width and n_in_columns >= (1 if is_part else width))
     if not is_aligned or np.mean(is_inside & ~has_data) > MAX_HOLE_FRACTION:
         return None
     # The outline is accurate to a pixel, and so misses the tips of narrow wedges.
@@ -64,8 +63,10 @@ def mask_margin(frame: Frame) -> None:
         return
     # Interpolation has mixed the outermost pixels with the margin.
     margin = cv2.dilate(margin.view(np.uint8), np.ones((5, 5), np.uint8)) > 0
-    frame.image[margin] = np.nanmedian(frame.image[::4, ::4][~margin[::4, ::4]])
+    frame.image[margin] = level = np.nanmedian(frame.image[::4, ::4][~margin[::4, ::4]])
     frame.mask[margin] |= NO_DATA
     frame.blocks, frame.metrics["margin_fraction"] = None, float(margin.mean())
     for amp_metrics in frame.amps.values():
         amp_metrics.pop("partly_dead", None)
+        if margin.mean() > MAX_MARGIN_FRACTION:  # The amplifier's median is that of the margin.
+            amp_metrics[f"image_median_{frame.unit.lower()}"] = float(level)

@@ -220,7 +220,8 @@ def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: floa
     """Return the metrics of rings, trails, double images, streaks and targets, and the streaks themselves."""
     sky, sources, morphology = quality.sky, quality.sources, quality.morphology
     mask = frame.mask
-    overview = make_overview(sky, mask, n_ccds=len(frame.camera.science_ids))
+    has_one_amp = len(frame.detector.amps) == 1  # In coarser cells, the boundary of two would pass for a streak.
+    overview = make_overview(sky, mask, n_ccds=len(frame.camera.science_ids) if has_one_amp else 1)
 
     # Joined strips break a line into pieces. `payloads.quality.strips` finds such a piece, and asks for all rows.
     streaks = Streaks() if frame.strips else find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)

@@ -197,8 +197,8 @@ def read_seams(rows: Sequence[DetectorLike]) -> list[tuple[int | None, int | Non
 def _find_shifted(rows: Sequence[DetectorLike], camera: Camera) -> Mask:
     """Return the CCDs whose image has a seam, or matches the catalogue in another place than the others do."""
     seams = read_seams(rows)
-    counts = Counter(seams)  # What most CCDs share is a feature of their design, or a fault of the whole readout.
-    has_seam = np.array([seam is not None and 2 * counts[seam] <= len(rows) for seam in seams], dtype=bool)
+    counts = Counter(seams)  # What several CCDs share is a feature of their design, or a fault of the whole readout.
+    has_seam = np.array([seam is not None and counts[seam] == 1 < len(rows) for seam in seams], dtype=bool)
     return has_seam | _stands_out(_measure_offsets(rows), MIN_SHIFT_PX * camera.pixel_scale_arcsec)
 
 

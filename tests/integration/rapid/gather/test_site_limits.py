@@ -55,6 +55,17 @@ def expose(results, seq_num, requirements=None, *, frost=(0.0,) * 9, pipeline="q
     return summary
 
 
+@pytest.mark.parametrize("name", ["frost_e", "frost_e_max"])
+def test_ccds_without_a_value_are_shown_as_not_measured(results, write_limits, name):
+    limits = write_limits(f"{{require: {name}, limit: 10, bad_limit: 20}}")
+    whole, partial = (
+        [entry.what for entry in expose(results, n, limits, frost=frost).verdict.not_measured if entry.code == "metric"]
+        for n, frost in ((1, (0.0,) * 9), (2, (0.0, 0.0) + (float("nan"),) * 7))
+    )
+    assert whole == []
+    assert [what.endswith("on 7 of 9 CCDs") for what in partial] == [True]
+
+
 def find_value(verdict, requirement):
     return next(check.value for check in verdict.checks if check.requirement == requirement)
 
