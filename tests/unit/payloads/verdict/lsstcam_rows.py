@@ -41,6 +41,7 @@ def make_row(detector, rng, *, gain=1.0, light=1.0, stars=1.0, **metrics):
         for amp in CAMERA.by_id[detector].amps
     }
     areas = {"usable": [1.0] * N_AREAS, "sky_e": (level * rng.normal(1, 0.005, N_AREAS)).tolist()}
+    areas |= dict.fromkeys(("n_expected", "n_found"), [6.0] * N_AREAS)
     return DetectorRow(detector, ORDINARY | measured | metrics, amps, areas)
 
 
