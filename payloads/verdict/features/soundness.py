@@ -91,7 +91,8 @@ def find_sound_parts(
     fingerprints = list(map(_take_fingerprint, rows)) if len(camera.science_ids) > 1 else []
     faults = {"repeated": _find_repeated(fingerprints, earlier), "shifted": _find_shifted(rows, camera)}
     faults["foreign"] = _find_foreign(rows)
-    unsound, faulty_areas = {}, {}
+    unsound: dict[str, str] = {}
+    faulty_areas = {}
     for fault, is_affected in reversed(faults.items()):
         unsound |= {detectors[index].name: fault for index in np.flatnonzero(is_affected)}
     for detector, names in zip(detectors, amps, strict=True):
@@ -156,7 +157,11 @@ def _find_wrong_gains(rows: Sequence[DetectorLike]) -> Mask:
     for signal, its_noise, min_ratio in ((sky, noise, MIN_GAIN_RATIO), (flux, ccd_noise, 1 / MIN_NORMAL_FLUX)):
         is_scaled = np.abs(its_noise - signal) < np.abs(signal) / 4
         is_wrong |= is_scaled & _stands_out(np.abs(signal), np.log(min_ratio))
-    return is_wrong
+
+    # The halo of a bright star raises the scatter too, but fades across the other amplifiers of its CCD.
+    ccd = np.repeat(np.arange(len(rows)), n_amps)
+    has_halo = np.bincount(ccd, ~is_wrong & (np.abs(sky) > np.log(MIN_GAIN_RATIO) / 2), len(rows)) > 0
+    return np.asarray(is_wrong & ~has_halo[ccd])
 
 
 def _find_silent(rows: Sequence[DetectorLike]) -> Mask:

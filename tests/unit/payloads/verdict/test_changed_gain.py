@@ -15,6 +15,15 @@ def test_the_amplifiers_of_a_raft_with_another_gain_are_named(gain, n_earlier):
     assert area == pytest.approx(1 - 9 / 189, abs=0.003)
 
 
+def test_the_halo_of_a_bright_star_is_no_changed_gain():
+    rows = make_rows(9)
+    for name, level, scatter in (("C02", 1.15, 1.3), ("C03", 1.3, 1.3), ("C04", 1.15, 1.3)):
+        amp = rows[SCIENCE.index(RAFT[4])].amps[name]
+        amp["image_median_electron"] *= level
+        amp["image_stdev_electron"] *= scatter
+    assert "changed_gain" not in judge_after(rows, 0)[0]
+
+
 def test_one_amplifier_is_named():
     rows = make_rows(9)
     amp = rows[SCIENCE.index(RAFT[4])].amps["C03"]
