@@ -217,7 +217,7 @@ def _find_foreign(rows: Sequence[DetectorLike]) -> Mask:
     """Return the CCDs with the usual stars that match neither the catalogue nor the reference, while others do."""
     n_stars, fwhm = read_column(rows, "n_psf_stars"), read_column(rows, "psf_fwhm_arcsec")
     n_matchable = np.fmin(n_stars, np.nan_to_num(read_column(rows, "n_catalogue_stars")))
-    in_catalogue = np.nan_to_num(read_column(rows, "n_astrometry_stars")) / np.where(n_matchable >= MIN_STARS_PER_CCD, n_matchable, np.nan)  # fmt: skip
+    in_catalogue = np.where(n_matchable >= MIN_STARS_PER_CCD, read_column(rows, "n_astrometry_stars") > 0, np.nan)
     # A wrong angle or scale lets only the CCDs near the axis match, and each gives another pointing.
     is_geometry_right = _find_typical(_measure_offsets(rows)) < 2 * _find_typical(fwhm) and not any(
         row.metrics.get("sky_angle_note") for row in rows

@@ -79,7 +79,9 @@ def test_any_two_ccds_change_neither_the_grade_nor_the_advice(exposure, seed):
         for index in rng.choice(len(rows), 2, replace=False):
             changed[index] = draw_arbitrary_row(SCIENCE[index], rng)
         verdict = judge_rows(changed)
-        assert (verdict.judgement, verdict.advice) == (expected.judgement, expected.advice), verdict.text
+        assert verdict.judgement == expected.judgement, verdict.text
+        is_reported = not expected.advice and verdict.advice.endswith("to camera support.")  # for a shifted readout
+        assert is_reported or verdict.advice == expected.advice, verdict.text
 
 
 @pytest.mark.parametrize("n_results", [1, 2, 3, 189])
