@@ -8,7 +8,7 @@ import csv
 import json
 import random
 import shutil
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -77,6 +77,7 @@ class HistoryNight:
         """Run all events, wait for the right rows after each, and compare the grades at the end."""
         events = [self._reuse_name, self._edit_in_place, self._solve_in_place, self._move, self._empty_redis]
         events += [self._correct_type_to_light, self._correct_type_to_bias, self._expose_cloud]
+        events += [self._move_and_correct_type, self._correct_night]
         events += [self._correct_start] * (len(self._detectors) == 1)
         events += [self._restart_counter] * ("count" in self._numbering)
         events += [self._send_stale_type_first] * ("mosaic" in self._numbering)
@@ -136,11 +137,11 @@ class HistoryNight:
     def _find_raw(self, exposure: Exposure, detector: int) -> Path:
         return self._raws / f"{exposure.name}_{detector}.fits"
 
-    def _deliver(self, exposure: Exposure, detectors=None, *, image_type: str = "") -> Exposure:
+    def _deliver(self, exposure: Exposure, detectors=None, **wrong_cards: str) -> Exposure:
         for detector in self._detectors if detectors is None else detectors:
             copy = shutil.copy(self._find_original(exposure, detector), self._folder / "part.fits")
-            if image_type:
-                fits.setval(copy, "IMAGETYP", value=image_type)
+            for key, value in wrong_cards.items():
+                fits.setval(copy, key, value=value)
             copy.replace(self._find_raw(exposure, detector))
         return exposure
 
@@ -193,6 +194,24 @@ class HistoryNight:
         (self._raws / "sorted").mkdir(exist_ok=True)
         path.rename(self._raws / "sorted" / f"renamed_{path.name}")
 
+    def _move_and_correct_type(self) -> None:
+        exposure = self._deliver(self._take("stars", "LIGHT"), IMAGETYP="FLAT")
+        self._wait_for_results(exposure, len(self._detectors))
+        self._sort_and_correct(exposure)
+
+    def _correct_night(self) -> None:
+        exposure = self._take("stars", "LIGHT")
+        wrong = replace(exposure, begin=exposure.begin - timedelta(days=1))
+        self._deliver(exposure, **{"DATE-OBS": wrong.begin.isoformat(timespec="seconds")})
+        self._wait_for_results(wrong, len(self._detectors))
+        self._sort_and_correct(exposure)
+
+    def _sort_and_correct(self, exposure: Exposure) -> None:
+        for detector in self._detectors:
+            self._find_raw(exposure, detector).unlink()
+        exposure.name = f"corrected_{exposure.name}"
+        self._deliver(exposure)
+
     def _correct_type_to_light(self) -> None:
         self._correct_type(self._take("stars", "LIGHT"), "FLAT")
 
@@ -201,14 +220,14 @@ class HistoryNight:
         self._correct_type(self._take("cloud", "FLAT"), "LIGHT")
 
     def _correct_type(self, exposure: Exposure, wrong_type: str) -> None:
-        self._deliver(exposure, image_type=wrong_type)
+        self._deliver(exposure, IMAGETYP=wrong_type)
         self._wait_for_results(exposure, len(self._detectors))
         for detector in self._detectors:
             fits.setval(self._find_raw(exposure, detector), "IMAGETYP", value=exposure.image_type)
         self._wait(self._list_wrong_rows)
 
     def _send_stale_type_first(self) -> None:
-        exposure = self._deliver(self._take("stars", "LIGHT"), [0], image_type="FLAT")
+        exposure = self._deliver(self._take("stars", "LIGHT"), [0], IMAGETYP="FLAT")
         self._wait_for_results(exposure, 1)
         self._deliver(exposure, self._detectors[1:])
 
