@@ -12,6 +12,7 @@ from dataclasses import replace
 import structlog
 
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.errors import NotFoundError, RawError, StoreError
@@ -74,6 +75,8 @@ class Corrections:
         self, exposure: ArrivingExposure, record: EnqueuedRaws, *, busy: Container[int]
     ) -> None:
         """Withdraw any other exposure that had the raws of this one, unless it is ``busy`` with new arrivals."""
+        if has_rubin_headers(self._camera):
+            return  # Its ids do not follow from the start, and its simulators reuse pixels.
         raw_key, version = next(iter(exposure.unrecorded_versions.items()), (None, None))
         fingerprint = version and version.fingerprint
         if not (raw_key and fingerprint and record.pixel_digest) or fingerprint.is_blank:

@@ -16,7 +16,7 @@ from rapid.job_queue.valkey import EmbeddedValkey
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import open_results
 from rapid.worker.raw_reader import RawReader
-from tests.support.ordinary import move_to, put, put_archive, put_expanding, put_with_odd_name, take_again
+from tests.support.ordinary import move_to, put, put_archive, put_bytes, put_expanding, put_with_odd_name, take_again
 from tests.support.raws import make_raw, raw_name
 from tests.support.records import make_result, make_summary
 from tests.support.waiting import TIMEOUT_S, wait_until
@@ -171,6 +171,10 @@ def test_an_exposure_that_is_taken_again_is_processed_again_and_the_night_log_sa
     take_again(path)
     head.worker.complete(head.claim(501), {"sky_level_adu": 2.0})
     entries = NightLog(head.results.engine)
+    assert not entries.entries("LSSTCam"), "with the same start, it was only edited"
+
+    put_bytes(path, make_raw(501).replace(b"T03:00:00", b"T03:05:00"))
+    head.worker.complete(head.claim(501), {"sky_level_adu": 3.0})
     head.wait(lambda: entries.entries("LSSTCam", day_obs=20261120))
     (entry,) = entries.entries("LSSTCam", day_obs=20261120)
     assert entry.exposure_id == 2026112000501

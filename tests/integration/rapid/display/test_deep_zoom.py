@@ -128,7 +128,7 @@ def test_a_page_zooms_from_the_focal_plane_to_a_pixel_value(exposure, summary, a
     expect(page.locator("#kinds button[aria-pressed=true]")).to_have_text("no flat")
     expect(page.locator(".stars h2")).to_contain_text(re.compile(r"\d of them used for the PSF"))
     page.locator("#zoom-detector").click()
-    expect(page.locator("#zoom-note")).to_have_text("corrected, full resolution")
+    expect(page.locator("#zoom-note")).to_have_text("no flat, full resolution")
     page.locator("#mosaic .pixels").hover()
     x, y, values = read_pixel_value(page)
     expected = read_pixels(exposure, detector)
