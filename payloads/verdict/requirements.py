@@ -7,7 +7,6 @@ its processing request take precedence over all entries.
 import re
 from collections.abc import Iterable, Mapping
 from fnmatch import fnmatchcase
-from functools import lru_cache
 from operator import not_
 from pathlib import Path
 from typing import Annotated, Any, Self
@@ -15,6 +14,7 @@ from typing import Annotated, Any, Self
 from pydantic import AliasChoices, Field, PrivateAttr, ValidationError, ValidationInfo, field_validator, model_validator
 
 from payloads.verdict.grades import LimitedQuantity
+from rapid.base.runtime.live_files import LiveFiles
 from rapid.base.text.known_names import find_misspelled, suggest_names
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
@@ -289,16 +289,16 @@ def _is_valid_limit(name: LimitedQuantity, limit: object) -> bool:
 
 
 def load_requirements(path: Path | None = None) -> Requirements:
-    """Return the packaged requirements, overridden by those of a site; the file is read again when it changes.
+    """Return the packaged requirements, overridden by the last valid ones in a site's file.
 
     The site's requirements include the setting ``max_fwhm_arcsec``.
 
     Raises
     ------
     ConfigurationError
-        Raised, naming file and entry, for anything that is not valid.
+        Raised, naming file and entry, if the file has never been valid.
     """
-    requirements = _read(PACKAGED_FILE)
+    requirements = _FILES.read(PACKAGED_FILE)
     if (limit_arcsec := read_fwhm_limit()) is not None:  # before the site's file, so that its entries take precedence
         entry = Requirement(
             require=LimitedQuantity.IMAGE_QUALITY,
@@ -307,15 +307,7 @@ def load_requirements(path: Path | None = None) -> Requirements:
             source="the setting max_fwhm_arcsec",
         )
         requirements = requirements.model_copy(update={"requirements": (*requirements.requirements, entry)})
-    return requirements if path is None else requirements.with_site_requirements(_read(path))
-
-
-def _read(path: Path) -> Requirements:
-    try:
-        stat = path.stat()
-    except OSError as error:
-        raise ConfigurationError("requirements", f"{path}: {error.strerror}") from error
-    return _load(path, (stat.st_mtime_ns, stat.st_size))
+    return requirements if path is None else requirements.with_site_requirements(_FILES.read(path))
 
 
 def _complete_entry(entry: Any, path: Path) -> Any:
@@ -326,8 +318,8 @@ def _complete_entry(entry: Any, path: Path) -> Any:
     return {"reason": DEFAULT_REASON, "source": path.name} | entry | ({"require": "image_quality"} if is_fwhm else {})
 
 
-@lru_cache(maxsize=4)
-def _load(path: Path, mtime_and_size: tuple[int, int]) -> Requirements:  # noqa: ARG001 - part of the cache key
+def read_requirements(path: Path) -> Requirements:
+    """Return the entries of a file. Raises `ConfigurationError`, naming file and entry, for a mistake."""
     document = read_yaml(path, model=Requirements, field="requirements", max_bytes=MAX_FILE_BYTES)
     if isinstance(document, dict) and isinstance(entries := document.get("requirements"), list):
         document["requirements"] = [_complete_entry(entry, path) for entry in entries]
@@ -339,3 +331,6 @@ def _load(path: Path, mtime_and_size: tuple[int, int]) -> Requirements:  # noqa:
     for entry in requirements.requirements:
         entry._is_packaged = path == PACKAGED_FILE
     return requirements
+
+
+_FILES = LiveFiles("requirements", read_requirements)

@@ -79,6 +79,9 @@ UNCHECKED: dict[str, str] = {
 }
 """The unmeasured quantities that add a note such as "cloud not checked" to a good grade, with the name of each check."""
 
+FAILED_VERDICT = "verdict"
+"""What is not measured if judging has failed."""
+
 
 def describe_unchecked(*names: str) -> str:
     """Return the words for checks of `UNCHECKED` that were not made.
@@ -222,6 +225,11 @@ class Verdict(FrozenModel):
     def is_provisional(self) -> bool:
         """Whether some CCDs are late or still being processed, so that a later summary will judge again."""
         return any(unmeasured.code == UnmeasuredCode.PENDING_DETECTORS for unmeasured in self.not_measured)
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether it only says that an error has prevented a verdict."""
+        return any(unmeasured.what == FAILED_VERDICT for unmeasured in self.not_measured)
 
     @property
     def size_unit(self) -> str:

@@ -10,13 +10,13 @@ import json
 import math
 from collections.abc import Iterable
 from datetime import date, datetime
-from functools import lru_cache
 from pathlib import Path
 from typing import Annotated, Any
 
 from pydantic import Field, ValidationError, field_validator, model_validator
 
 from payloads.verification.models import Interval, Limits, Scope, Subject
+from rapid.base.runtime.live_files import LiveFiles
 from rapid.base.text.known_names import find_closest, suggest_names
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_error, find_line
@@ -226,30 +226,22 @@ def read_thresholds(path: Path) -> tuple[Threshold, ...]:
 
 
 def load_thresholds(path: Path | None = None) -> Thresholds:
-    """Return the packaged thresholds and those of the site; the file is read again after a change.
+    """Return the packaged thresholds, and the last valid ones in a site's file.
 
     Raises
     ------
     ConfigurationError
-        Raised, naming file and entry, for anything that is not valid, and for an unknown test.
+        Raised, naming file and entry, if the file has never been valid or names an unknown test.
     """
-    mtime_and_size = None
-    if path is not None:
-        try:
-            stat = path.stat()
-        except OSError as error:
-            raise ConfigurationError("thresholds", f"{path}: {error.strerror}") from error
-        mtime_and_size = (stat.st_mtime_ns, stat.st_size)
-    return _load(path, mtime_and_size)
+    return _FILES.read(path or BUILT_IN_PATH)
 
 
-@lru_cache(maxsize=4)
-def _load(path: Path | None, file_version: tuple[int, int] | None) -> Thresholds:  # noqa: ARG001 - only a cache key
+def _load(path: Path) -> Thresholds:
     from payloads.verification.measures import known_tests
 
     entries = read_thresholds(BUILT_IN_PATH)
     n_packaged = len(entries)
-    if path is not None:
+    if path != BUILT_IN_PATH:
         entries += read_thresholds(path)
     for index, entry in enumerate(entries):
         for kind in entry.kinds:
@@ -261,6 +253,9 @@ def _load(path: Path | None, file_version: tuple[int, int] | None) -> Thresholds
                     f"{entry.test} is not a test of a {entry.scope.value} of kind {kind}; there are {valid_names}",
                 )
     return Thresholds(entries, n_packaged=n_packaged)
+
+
+_FILES = LiveFiles("thresholds", _load)
 
 
 def check_detector_names(thresholds: Thresholds, camera: Camera, *, file: Path | None = None) -> None:

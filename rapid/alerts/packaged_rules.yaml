@@ -166,8 +166,8 @@
 
 - name: stuck_jobs
   description: >-
-    It fires when a job has lacked a raw, a store, disk space or a worker for a minute, or when new raws have another
-    number of amplifiers.
+    It fires when jobs wait and none has succeeded for a minute beyond their usual duration, when one has lacked a raw or a
+    store for a minute, or when new raws have another number of amplifiers.
   group: stoppage
   system: n_stuck_jobs
   when: {min: 1}
@@ -184,7 +184,7 @@
 
 - name: system_down
   description: >-
-    It fires when Redis or the results store has failed for 45 seconds, or no head has run for that long. The publisher
+    It fires when Redis or the results store has failed for 45 seconds, or no head has worked for that long. The publisher
     sends it without any store, so the display does not list it. Its pages name the problem in a banner.
   system: n_system_faults
   when: {min: 1}
@@ -192,9 +192,16 @@
   message: "{detail}"
 
 - name: failing_service
-  description: It fires when a destination, a receiver of alerts or a plugin has failed for a minute.
+  description: It fires when a destination, a receiver of alerts, the publisher, a plugin or a file of limits has failed for a minute.
   system: n_failing_services
   when: {min: 1}
+  message: "{detail}"
+
+- name: odd_process
+  description: It fires when a process has failed where others succeed, or has had other definitions, for 30 seconds.
+  system: n_odd_processes
+  when: {min: 1}
+  episode_gap_s: 600
   message: "{detail}"
 
 - name: no_worker

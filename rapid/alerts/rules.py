@@ -71,6 +71,7 @@ class SystemValue(StrEnum):
     N_FAILING_SERVICES = "n_failing_services"
     N_STUCK_JOBS = "n_stuck_jobs"
     N_STUCK_NIGHTS = "n_stuck_nights"
+    N_ODD_PROCESSES = "n_odd_processes"
     N_SENSORS_IN_ONE_SERIES = "n_mixed_sensors"
     N_RULES_WITHOUT_DATA = "n_rules_without_data"
 

@@ -1,5 +1,6 @@
 """`rapid cluster`: show, scale, restart, drain, update and size the Kubernetes pods that run the system."""
 
+import contextlib
 import math
 import signal
 import sys
@@ -18,7 +19,7 @@ from rapid.cli.output import print_json
 from rapid.cli.output_files import ForceOption, write_output
 from rapid.cli.shared_options import CommandGroup, OpenedBy
 from rapid.cli.stores import LiveStores, Stores
-from rapid.errors import ConfigurationError, RapidError
+from rapid.errors import ConfigurationError, RapidError, StoreError
 
 Namespace = Annotated[str, typer.Option(help="Namespace of the pods; the pod's own or the kubeconfig's by default.")]
 Context = Annotated[str, typer.Option(help="Context of the kubeconfig.")]
@@ -217,6 +218,7 @@ def rollout(
     workers follow; otherwise the update is rolled back. For workers that are not pinned to detectors, it is enough that
     the first pod becomes ready.
     """
+    from rapid.board.health.reports import announce_rollout
     from rapid.system.cluster.rollout import choose_canary, observe_exposures, recent_exposures, roll_out
 
     if not image.strip() or any(character.isspace() for character in image):
@@ -249,6 +251,8 @@ def rollout(
             report=_print_progress,
         )
 
+    with contextlib.suppress(StoreError):  # The workers would only be named as differing from the head.
+        stores.job_queue.execute(announce_rollout, worker_group.name)
     outcome = roll_out(cluster, worker_group, image, canary, observe_canary, timeout_s=timeout, report=_print_progress)
     if not outcome.is_done:
         print(f"{worker_group.name}: stays with {worker_group.image}: {outcome.reason}")

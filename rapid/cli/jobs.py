@@ -21,18 +21,26 @@ def failed(
     as_json: AsJson = False,
     limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 50,
 ) -> None:
-    """List failed jobs, newest first, and then those that wait for another attempt."""
+    """List failed jobs, newest first, then those that wait for another attempt, and any process that fails alone."""
+    from rapid.board.health.findings import FindingKind
+    from rapid.board.health.reader import read_findings
     from rapid.job_queue.redo import list_delayed_jobs
 
     jobs = job_queue.dead_letters(limit)
 
     def format_job(job: Any) -> str:
         failed_at = time.strftime("%H:%M:%S", time.gmtime(job.at_ms / 1000))
-        return f"{failed_at}  {job.job_id}  {job.error.get('code')}: {job.error.get('message')}"
+        where = " on ".join(str(job.error[name]) for name in ("worker", "host") if job.error.get(name))
+        return (
+            f"{failed_at}  {job.job_id}  {job.error.get('code')}: {job.error.get('message')}{where and f' ({where})'}"
+        )
 
     print_list(jobs, format_job, as_json=as_json, if_empty="no failed jobs")
     for job_id in [] if as_json else job_queue.execute(list_delayed_jobs)[:limit]:
         print(f"waiting   {job_id}")
+    for finding in [] if as_json else read_findings(job_queue):
+        if finding.kind is FindingKind.ODD_PROCESS:
+            print(finding.cause)
 
 
 @jobs_app.command("show")

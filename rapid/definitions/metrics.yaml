@@ -357,6 +357,7 @@ metrics:
   astrometry_rms_arcsec: {title: Astrometry scatter, description: "RMS distance of the stars from their catalogue positions."}
   pointing_offset_ra_arcsec: {title: "Pointing offset, RA", decimals: 1, around: 0, description: "Measured pointing minus the header's, along right ascension on the sky."}
   pointing_offset_dec_arcsec: {title: "Pointing offset, Dec", decimals: 1, around: 0, description: "Measured pointing minus the header's, in declination."}
+  configuration_note: {title: Mixed configurations, description: "Present in a summary whose CCDs were processed with different settings or payloads."}
   catalogue_note: {title: Failure of the catalogue, description: "Present if the reference catalogue could not be read."}
   pointing_note: {title: Stale pointing, description: "Present if the stars were found at another position of the header."}
   sky_angle_note: {title: Stale sky angle, description: "Present if the header's position angle is wrong or missing."}

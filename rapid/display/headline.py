@@ -112,29 +112,8 @@ class AvailableRoles(FrozenModel):
         default=True,
         description="Whether a gather, the process that combines detector results into a summary, is responding.",
     )
-
-    @property
-    def problem_and_advice(self) -> tuple[str, str] | None:
-        """Why the next image would not be processed, and what to do; None if it will be processed.
-
-        Examples
-        --------
-        >>> AvailableRoles(n_workers=0).problem_and_advice[0]
-        'No worker is running: nothing will be processed.'
-        >>> AvailableRoles(n_workers=0, n_starting=1).problem_and_advice[0]
-        'No worker is ready yet: 1 is starting.'
-        """
-        if self.n_workers == 0 and self.n_starting:
-            verb = "is" if self.n_starting == 1 else "are"
-            message = f"No worker is ready yet: {self.n_starting} {verb} starting."
-            return message, "Wait: the first start on a machine takes a few minutes to compile code."
-        if self.n_workers == 0:
-            return "No worker is running: nothing will be processed.", "Start workers, or call support."
-        if not self.has_head:
-            return "No head is running: new images are not processed.", "Start a head, or call support."
-        if not self.has_gather:
-            return "The gather is not responding: images get no final verdict.", "Restart the gather, or call support."
-        return None
+    problem: str = Field(default="", description="Why the next image would not be processed; empty if it will be.")
+    advice: str = Field(default="", description="What to do about the problem.")
 
 
 def list_ccds_not_read_out(camera: Camera, control_settings: Mapping[str, Any], detectors: Iterable[int]) -> list[str]:
@@ -361,12 +340,11 @@ def make_progress_headline(
     provisional_verdict
         The provisional verdict, or None if there is none yet.
     """
-    problem_and_advice = available_roles.problem_and_advice if available_roles is not None else None
+    reason, advice = (available_roles.problem, available_roles.advice) if available_roles else ("", "")
     # After processing has ended, or with a provisional verdict, a banner shows the problem instead.
     if has_ended:
-        problem_and_advice = None if n_finished else ("No CCD produced a result.", "")
-    if problem_and_advice is not None and (has_ended or provisional_verdict is None):
-        reason, advice = problem_and_advice
+        reason, advice = "" if n_finished else "No CCD produced a result.", ""
+    if reason and (has_ended or provisional_verdict is None):
         return Headline(
             mark=HeadlineStatus.NOT_PROCESSED,
             word="Not processed",
@@ -391,6 +369,7 @@ def make_progress_headline(
 
 def make_empty_headline(available_roles: AvailableRoles | None) -> Headline:
     """Return the headline of a page without an exposure."""
-    problem_and_advice = available_roles.problem_and_advice if available_roles is not None else None
-    reason, advice = problem_and_advice or ("No exposures have been taken tonight.", "")
+    reason, advice = "No exposures have been taken tonight.", ""
+    if available_roles and available_roles.problem:
+        reason, advice = available_roles.problem, available_roles.advice
     return Headline(mark=HeadlineStatus.NO_IMAGE, word="No image yet", reason=reason, advice=advice)

@@ -10,7 +10,7 @@ from rapid.base.runtime.guard import Guard
 from rapid.base.runtime.plugins import GATHER_STEPS, list_entry_points, load_entry, report_unusable
 from rapid.base.text.stored_records import read_record
 from rapid.definitions.metric_values import convert_metrics
-from rapid.errors import PayloadError, RapidError, Store
+from rapid.errors import PayloadError, RapidError
 from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
@@ -28,15 +28,13 @@ class PluginStep:
         self.time_limit_s = self._guard.time_limit_s
 
     def __call__(self, summary: ExposureSummary, results: ResultsStore, products: ProductsStore) -> None:
-        """Run the step. Raise `PayloadError` if it fails, and `StoreError` only if one of our own stores does."""
+        """Run the step. Raise `PayloadError` if it fails, even in a store: an outage also fails the summary's own write."""
         draft = summary.model_copy(deep=True)
         with self._guard.progress.attempt():
             try:
                 self._guard.call(self.step, draft, results, products)
                 _check(draft)
             except (RapidError, OSError) as error:
-                if isinstance(error, RapidError) and error.facts.get("store") in {Store.RESULTS, Store.PRODUCTS}:
-                    raise
                 reason = str(error)
                 prefix = "" if self._guard.title in reason else f"the {self._guard.title}: "
                 raise PayloadError(prefix + reason) from error

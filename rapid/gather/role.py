@@ -12,9 +12,11 @@ from pathlib import Path
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.progress import Progress, Stage, describe_failure
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set, wait_for_first
+from rapid.board.health.findings import MIN_FAILING_S
+from rapid.board.health.self_check import MAX_FAILURE_GAP_S, SelfCheck
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.pipeline.models import base_pipeline_name
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
@@ -45,9 +47,6 @@ MAX_PARALLEL_GATHERS = 4
 USUAL_SUMMARY_S, FIRST_SUMMARY_S = 30.0, 300.0
 """Times that a summary may take besides its fits. The first one may compile kernels."""
 
-MAX_FAILURE_GAP_S = 900.0
-"""Longest time between two failed summaries that count as one stoppage, which allows for long exposures."""
-
 CLAIM_TIMEOUT_S = 60.0
 SETTLING_STOP_TIMEOUT_S = 2.0
 """Time allowed for giving up the lease on settling. If a store hangs, the lease expires instead."""
@@ -73,6 +72,8 @@ class Gatherer:
         Duration of the lease on a gather job. If it is not renewed in time, another process makes the summary.
     requirements
         Path of the site's file of image-quality requirements for verdicts, or None for the defaults.
+    self_check
+        Says when another gather can do the work that this one cannot. It then takes none.
     """
 
     def __init__(
@@ -90,6 +91,7 @@ class Gatherer:
         lease_ms: int = GATHER_LEASE_MS,
         requirements: Path | None = None,
         draws_mosaics: bool = True,
+        self_check: SelfCheck | None = None,
     ) -> None:
         self._metrics = metrics or get_served_metrics(GatherMetrics)
         self._id = gatherer_id
@@ -108,9 +110,8 @@ class Gatherer:
         self._on_summary = on_summary
         self._lease_ms = lease_ms
         self._requirements = requirements
-        self._attempts = Progress(Stage.SUMMARIES)
-        # Failures count together, because a summary is given up after a few, and other processes retry it too.
-        self._failures = Progress(Stage.SUMMARIES, silence_s=MAX_FAILURE_GAP_S)
+        self._self_check = self_check or SelfCheck()
+        self._errors = Progress(Stage.SUMMARIES, silence_s=MAX_FAILURE_GAP_S)
         self._has_made_summary = False
         self._plugin_time_s = sum(step.time_limit_s for step in steps if isinstance(step, PluginStep))
 
@@ -122,14 +123,22 @@ class Gatherer:
         outage = Outage("cannot poll for gather jobs", stop=stop, stage=Stage.SUMMARIES)
         camera = load_camera(self._job_queue.instrument)
         settler = Settler(self._summary_maker.recent_results, self._products, camera, requirements=self._requirements)
-        settling = asyncio.create_task(BackgroundSettler(settler, running, self._announce_revision).run(stop))
+        self._self_check.record(Stage.SUMMARIES)
+        await self._self_check.refresh()
+        background = BackgroundSettler(settler, running, self._announce_revision, self._self_check)
+        settling = asyncio.create_task(background.run(stop))
         while not stop.is_set():
             if len(running) >= MAX_PARALLEL_GATHERS:
                 await run_unless_set(stop, work=wait_for_first(*running))
                 continue
+            if self._self_check.fault:
+                log.warning("gather steps back", reason=self._self_check.fault)
+                await run_unless_set(stop, work=self._self_check.wait_until_sound())
+                continue
+            self._self_check.changed.clear()
             async with outage:
                 claim = self._job_queue.next_gather(self._id, timeout_s=CLAIM_TIMEOUT_S, lease_ms=self._lease_ms)
-                gather_job = await run_unless_set(stop, work=claim)
+                gather_job = await run_unless_set(stop, self._self_check.changed, work=claim)
                 if gather_job is not None:
                     task = asyncio.create_task(self._run_gather_job(gather_job))
                     running.add(task)
@@ -146,7 +155,6 @@ class Gatherer:
 
     async def _run_gather_job(self, gather_job: GatherJob) -> None:
         renewal = asyncio.create_task(self._keep_lease(gather_job))
-        self._attempts.begin(renewal, allowed_s=self._find_allowed_s(gather_job))
         try:
             base_pipeline = base_pipeline_name(gather_job.batch.pipeline)
             if base_pipeline is not None:
@@ -156,7 +164,8 @@ class Gatherer:
             await self._job_queue.complete_gather(
                 gather_job, make_event_data(summary), awaits_raws=is_waiting_for_raws(summary)
             )
-            self._failures.succeed()
+            self._errors.succeed()
+            self._self_check.record(Stage.SUMMARIES)
             self._has_made_summary = True
             mosaics_ms = 0
             if summary.is_mosaic_pending:
@@ -186,19 +195,22 @@ class Gatherer:
             self._metrics.leases_lost.inc()
             log.warning("lease lost; another process took over the gather", batch=gather_job.batch.id)
         except StoreError as error:
-            self._failures.fail(error)
+            self._record_failure(error)
             log.warning("summary delayed: a store is unavailable", batch=gather_job.batch.id, error=error.message)
             with contextlib.suppress(RapidError):
                 await self._job_queue.fail_gather(gather_job, max_failures=3 if error.retry is Retry.NEVER else 0)
         except Exception as error:
             self._metrics.failures.labels(pipeline=gather_job.batch.pipeline).inc()
-            self._failures.fail(error)
+            self._record_failure(error)
             log.exception("gather failed", batch=gather_job.batch.id, error=str(error))
             with contextlib.suppress(RapidError):
                 await self._job_queue.fail_gather(gather_job)
         finally:
-            self._attempts.succeed(renewal)
             await cancel(renewal)
+
+    def _record_failure(self, error: Exception) -> None:
+        self._errors.fail(error, waited_s=MIN_FAILING_S)
+        self._self_check.record(Stage.SUMMARIES, describe_failure(error))
 
     def _find_allowed_s(self, gather_job: GatherJob) -> float:
         """Return the time that a gather job may take before it counts as waiting."""
@@ -256,7 +268,7 @@ class Gatherer:
         while True:
             await asyncio.sleep(gather_job.lease_ms / 3000)
             with contextlib.suppress(StoreError):
-                await self._job_queue.renew_gather(gather_job)
+                await self._job_queue.renew_gather(gather_job, allowed_s=self._find_allowed_s(gather_job))
 
     def make_summary(self, gather_job: GatherJob) -> ExposureSummary:
         """Make and store one version of a summary."""

@@ -31,7 +31,7 @@ from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.afterburner import without_afterburner
 from rapid.stores.results.due_batches import DueBatchStore, due_summary
 from rapid.stores.results.models import DetectorResult, ExposureSummary
-from rapid.stores.results.provenance import summarise_provenance
+from rapid.stores.results.provenance import describe_mixture, summarise_provenance
 from rapid.stores.results.recent_results import RecentResults
 from rapid.stores.results.store import ResultsStore
 from rapid.stores.retention.ledger import RecordingStore
@@ -257,3 +257,5 @@ def _add_provenance(summary: ExposureSummary, detector_results: Iterable[Detecto
         software_version=rapid.__version__,
         host=socket.gethostname(),
     )
+    if note := describe_mixture(summary.provenance):
+        summary.metrics["configuration_note"] = note

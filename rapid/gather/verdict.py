@@ -6,10 +6,12 @@ from pathlib import Path
 
 import structlog
 
-from payloads.verdict.verdict import Judgement, NotMeasured, Verdict
+from payloads.verdict.verdict import FAILED_VERDICT, Judgement, NotMeasured, Verdict
 from rapid.errors import RapidError, Retry
+from rapid.gather.additions import add_to_published
 from rapid.gather.sweep import add_recognised_sweep
 from rapid.judging.verdicts import judge_summary
+from rapid.stores.products.store import ProductsStore
 from rapid.stores.results.models import DetectorResult, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -51,8 +53,19 @@ def add_verdict(
         if isinstance(error, RapidError) and error.retry is Retry.LATER:
             raise
         log.exception("exposure not judged", exposure_id=summary.exposure)
-        not_measured = NotMeasured(what="verdict", why=f"judging failed: {error}")
+        not_measured = NotMeasured(what=FAILED_VERDICT, why=f"judging failed: {error}")
         summary.verdict = Verdict(
             judgement=Judgement.CANNOT_TELL, reason="judging failed.", not_measured=(not_measured,)
         )
     summary.timings["verdict_s"] = time.perf_counter() - start
+
+
+def retry_verdict(
+    summary: ExposureSummary, results: ResultsStore, products: ProductsStore, *, requirements: Path | None
+) -> ExposureSummary | None:
+    """Judge a stored summary again whose verdict has failed, and return it; None if it fails again."""
+    draft = summary.model_copy(deep=True)
+    add_verdict(draft, results, results.results_of(summary), requirements=requirements)
+    if draft.verdict is None or draft.verdict.has_failed:
+        return None
+    return add_to_published(summary, results, products, verdict=draft.verdict, metrics=draft.metrics)

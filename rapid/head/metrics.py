@@ -2,6 +2,12 @@
 
 from prometheus_client import CollectorRegistry, Counter, Histogram
 
+from rapid.errors import RawError
+
+
+def _list_codes(error: type[RawError]) -> list[str]:
+    return [error.code, *(code for subclass in error.__subclasses__() for code in _list_codes(subclass))]
+
 
 class HeadMetrics:
     """Counters and histograms of one head."""
@@ -9,6 +15,8 @@ class HeadMetrics:
     def __init__(self, registry: CollectorRegistry) -> None:
         self.arrivals = Counter("rapid_arrivals", "Raws that arrived and could be read", registry=registry)
         self.quarantined = Counter("rapid_raws_quarantined", "Raws that were quarantined", ["code"], registry=registry)
+        for code in _list_codes(RawError):  # Prometheus counts no increase before the first value of a series.
+            self.quarantined.labels(code=code)
         self.dispatch_seconds = Histogram(
             "rapid_arrival_to_dispatch_seconds",
             "Time from the arrival of a raw until its job is enqueued",

@@ -9,14 +9,16 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable
 from datetime import UTC, datetime
+from typing import Any
 
 import structlog
 
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.progress import Stage
+from rapid.base.runtime.progress import Progress, Stage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.tasks import cancel, run_unless_set
 from rapid.board.control.store import AsyncControlStore
+from rapid.board.health.self_check import SelfCheck
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import PipelineRegistry
 from rapid.errors import RefusedError, StoreError
@@ -63,6 +65,8 @@ class Head:
         The record of enqueued raws. Pass it if ``source``, which reports the arriving raws, shares it.
     services
         The configuration of the leader services.
+    self_check
+        Says when a standby can do the work that this head cannot. It then resigns, and does not take the lead.
     """
 
     def __init__(
@@ -81,6 +85,7 @@ class Head:
         enqueued_raws: EnqueuedRawsStore | None = None,
         metrics: HeadMetrics | None = None,
         services: ServiceSettings | None = None,
+        self_check: SelfCheck | None = None,
     ) -> None:
         self._id = head_id
         self._leadership = Leadership(job_queue, head_id, role="head", ttl_s=leader_ttl_s)
@@ -95,6 +100,8 @@ class Head:
         self._enqueued_raws = enqueued_raws or EnqueuedRawsStore(camera, results)
         self._metrics = metrics or get_served_metrics(HeadMetrics)
         self._settings = services or ServiceSettings()
+        self._self_check = self_check or SelfCheck()
+        self._progress = Progress(Stage.LEADING)
         self._known_data: tuple[bytes, int] | None = None
         self.ready = asyncio.Event()
 
@@ -102,7 +109,7 @@ class Head:
         """Act as the leader or stand by, until ``stop`` is set."""
         structlog.contextvars.bind_contextvars(role="head", head_id=self._id)
         stopped = asyncio.create_task(stop.wait())
-        outage = Outage("the head cannot lead", stop=stop, longest_s=MAX_BACKOFF_S, stage=Stage.ENQUEUING)
+        outage = Outage("the head cannot lead", stop=stop, longest_s=MAX_BACKOFF_S, stage=Stage.LEADING)
         try:
             while not stop.is_set():
                 async with outage:
@@ -110,6 +117,9 @@ class Head:
                         await self._job_queue.load_lua_functions()
                         self.ready.set()
                     await self._notice_data_loss()
+                    if self._self_check.fault:
+                        await run_unless_set(stop, work=self._self_check.wait_until_sound())
+                        continue
                     if not await self._leadership.take():
                         await run_unless_set(stop, work=self._leadership.wait_until_free())
                         continue
@@ -138,11 +148,18 @@ class Head:
         """
         log.info("head leads", token=fencing_token)
         # Renew the leader lease from the start, because the preparation is slow if the night has many raws.
-        tasks = {"leader lease": asyncio.create_task(self._renew_lease(fencing_token, outage))}
+        tasks: dict[str, asyncio.Task[Any]] = {
+            "leader lease": asyncio.create_task(self._renew_lease(fencing_token, outage))
+        }
         # Start searching for raws at once, because listing them takes as long as the rest of the preparation.
         arrivals = ArrivalQueue(self._raw_source)
         try:
-            tasks |= await self._start_tasks(fencing_token, arrivals)
+            self._progress.begin()
+            preparation = tasks["preparation"] = asyncio.create_task(self._start_tasks(fencing_token, arrivals))
+            await asyncio.wait({*tasks.values(), stopped}, return_when=asyncio.FIRST_COMPLETED)
+            self._progress.succeed()
+            if preparation.done():
+                tasks |= tasks.pop("preparation").result()
             await asyncio.wait({*tasks.values(), stopped}, return_when=asyncio.FIRST_COMPLETED)
             errors = {name: task.exception() for name, task in tasks.items() if task.done() and not task.cancelled()}
             for name, error in errors.items():
@@ -197,14 +214,17 @@ class Head:
         return tasks
 
     async def _renew_lease(self, fencing_token: int, outage: Outage) -> None:
-        """Keep renewing the leader lease. Return when it is lost, or when Redis has restarted and may have lost jobs.
+        """Keep renewing the leader lease. Return when it is lost or given up, or when Redis may have lost jobs.
 
         ``outage`` is marked as over once the lease has been held for `STABLE_LEADERSHIP_S`.
         """
         server_id = await self._job_queue.server_id()
         leader_since_s = time.monotonic()
 
-        async def is_same_server() -> bool:
+        async def may_continue() -> bool:
+            if self._self_check.fault:
+                log.warning("head resigns, because a standby can work", reason=self._self_check.fault)
+                return False
             if await self._job_queue.server_id() != server_id:
                 # Redis syncs its append-only file once a second, so a power cut can lose jobs that it has acknowledged.
                 # Enqueueing them again is safe.
@@ -214,7 +234,7 @@ class Head:
                 outage.record_success()
             return True
 
-        await self._leadership.keep(is_same_server)
+        await self._leadership.keep(may_continue)
 
 
 async def _restart_after_outages(name: str, run: Callable[[], Awaitable[None]]) -> None:

@@ -8,6 +8,7 @@
     Add ``?sentinel_username=NAME&sentinel_password=WORD`` if the Sentinels need a login.
 """
 
+import contextlib
 import re
 from types import ModuleType
 from typing import Any
@@ -15,8 +16,10 @@ from urllib.parse import SplitResult, urlsplit
 
 import redis.connection
 from redis.backoff import NoBackoff
+from redis.credentials import CredentialProvider
 
-from rapid.base.runtime.rotated_logins import renew_login
+from rapid.base.runtime.rotated_logins import read_rotated_url
+from rapid.base.text.plain_text import strip_credentials
 from rapid.errors import ConfigurationError
 from rapid.redaction import remember_url
 
@@ -64,9 +67,45 @@ def parse_redis_url(url: str) -> tuple[str, ...]:
     return urls
 
 
-def renew_redis_login(url: str) -> str:
-    """Return a URL with the login that its file has now."""
-    return renew_login(url, "RAPID_REDIS_URL_FILE")
+class RotatedLogin(CredentialProvider):
+    """Gives each new connection the login that the URL's file has now, because a site may rotate it while roles run.
+
+    Parameters
+    ----------
+    url
+        One of the URLs from `parse_redis_url`.
+    prefix
+        That of the options with the login, which is ``sentinel_`` for the Sentinels' own.
+    """
+
+    def __init__(self, url: str, prefix: str = "") -> None:
+        self._url, self._prefix = url, prefix
+
+    def get_credentials(self) -> tuple[str] | tuple[str, str]:
+        """Return the password, after the user name if there is one."""
+        with contextlib.suppress(ConfigurationError):
+            present = parse_redis_url(read_rotated_url("RAPID_REDIS_URL_FILE"))
+            self._url = next(
+                (url for url in present if strip_credentials(url) == strip_credentials(self._url)), self._url
+            )
+
+        parts = _split(self._url)
+        is_sentinel = parts.scheme.endswith(SENTINEL_SUFFIX)
+        options = _parse_sentinel_url(parts)[2] if is_sentinel else redis.connection.parse_url(self._url)  # type: ignore[no-untyped-call]  # as above
+        username, password = options.get(f"{self._prefix}username"), options.get(f"{self._prefix}password", "")
+        return (username, password) if username else (password,)
+
+    async def get_credentials_async(self) -> tuple[str] | tuple[str, str]:
+        """Return the same as `get_credentials`."""
+        return self.get_credentials()
+
+
+def _rotate_login(options: dict[str, Any], url: str, prefix: str = "") -> dict[str, Any]:
+    """Replace a password among a client's options by a provider, and return the options."""
+    if options.pop("password", None):
+        options.pop("username", None)
+        options["credential_provider"] = RotatedLogin(url, prefix)
+    return options
 
 
 def open_client(redis_package: ModuleType, url: str, **options: Any) -> Any:
@@ -80,12 +119,14 @@ def open_client(redis_package: ModuleType, url: str, **options: Any) -> Any:
         Options for the package's client. The client sends each command once, and the caller handles retries.
     """
     options |= {"retry": redis_package.retry.Retry(NoBackoff(), 0), "max_connections": MAX_CONNECTIONS}
-    url = renew_redis_login(url)
+    given_url = url
     if "protocol" in options:  # redis-py would let the URL override the caller's RESP version
         url = re.sub(r"(?<=[?&])protocol=\d*&?", "", url)
     parts = _split(url)
     if not parts.scheme.endswith(SENTINEL_SUFFIX):
-        return redis_package.Redis.from_url(url, **options)
+        client = redis_package.Redis.from_url(url, **options)
+        _rotate_login(client.connection_pool.connection_kwargs, given_url)
+        return client
     hosts, service, server_options = _parse_sentinel_url(parts)
     tls = {"ssl": True} if parts.scheme.startswith("rediss") else {}
     sentinel_option_names = [name for name in server_options if name.startswith("sentinel_")]
@@ -96,9 +137,9 @@ def open_client(redis_package: ModuleType, url: str, **options: Any) -> Any:
         "retry": options["retry"],
     }
     tls_options = {name: value for name, value in server_options.items() if tls and name.startswith("ssl_")}
-    sentinel_options = tls_options | sentinel_options
+    sentinel_options = _rotate_login(tls_options | sentinel_options, given_url, "sentinel_")
     return redis_package.sentinel.Sentinel(hosts, sentinel_kwargs=sentinel_options | tls).master_for(
-        service, **server_options, **options, **tls
+        service, **_rotate_login(server_options, given_url), **options, **tls
     )
 
 

@@ -214,9 +214,10 @@ class JobQueueCommands(WorkerCommands):
             yield from self._wait(min(due_s, remaining), "gather_wake", "keeper_wake")
 
     @operation
-    def renew_gather(self, gather: GatherJob) -> RedisOperation[None]:
-        """Renew the lease on a long gather. Raises `LeaseLostError` if it has expired."""
-        yield self._fcall("renew_gather", gather.batch.id, gather.token, gather.lease_ms)
+    def renew_gather(self, gather: GatherJob, *, allowed_s: float | None = None) -> RedisOperation[None]:
+        """Renew the lease on a gather that may take ``allowed_s``. Raises `LeaseLostError` if it has expired."""
+        allowance = [] if allowed_s is None else [round(1000 * allowed_s)]
+        yield self._fcall("renew_gather", gather.batch.id, gather.token, gather.lease_ms, *allowance)
 
     @operation
     def complete_gather(

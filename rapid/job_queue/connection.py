@@ -24,11 +24,10 @@ from redis.exceptions import TimeoutError as RedisTimeoutError
 from rapid.base.runtime.backoff import backoff_delays, wait_for_event
 from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.errors import StoreError
-from rapid.job_queue.address import list_clients, open_client, parse_redis_url, renew_redis_login
+from rapid.job_queue.address import list_clients, open_client, parse_redis_url
 from rapid.job_queue.address_watch import count_moves
 from rapid.job_queue.library import VERSION, is_loaded, make_load_command
 from rapid.job_queue.redis_errors import (
-    AUTH_ERRORS,
     FAILOVER_ERRORS,
     as_rapid_error,
     is_function_missing,
@@ -173,8 +172,6 @@ class _Connection:
             except (RedisError, UnicodeError) as error:
                 if isinstance(error, UnicodeError):
                     raise as_rapid_error(error) from error
-                if isinstance(error, AUTH_ERRORS) and (yield from self._take_new_login(client)):
-                    continue
                 # The time spent waiting for a hung server counts towards its outage, unless another node can be tried.
                 is_hung = isinstance(error, RedisTimeoutError) and len(self._urls) == 1 and not self._is_redirected
                 elapsed_s = COMMAND_TIMEOUT_S if is_hung else 0.0
@@ -191,14 +188,6 @@ class _Connection:
                 was_redirected = isinstance(error, MovedError)
                 if client is self._client:  # otherwise another call has already switched
                     yield from self._fail_over(error)
-
-    def _take_new_login(self, refused_client: Any) -> _Steps[bool]:
-        """Switch to the login that the URL's file has now, and return whether there is a new one to try."""
-        urls = parse_redis_url(renew_redis_login(self.url))
-        if urls != self._urls:
-            self._urls = urls
-            yield _ReplaceClient(self._open_client())
-        return refused_client is not self._client
 
     def _fail_over(self, error: RedisError) -> _Steps[None]:
         """Switch to another server after an error, if there is one."""

@@ -17,6 +17,7 @@ import structlog
 from rapid.base.runtime.outage import Outage
 from rapid.errors import RapidError
 from rapid.job_queue.client import AsyncJobQueue
+from rapid.job_queue.redis_operation import Command, RedisOperation
 
 log = structlog.get_logger()
 
@@ -25,6 +26,12 @@ LEASE_SAFETY_FRACTION = 0.9
 
 MAX_BACKOFF_S = 1.0
 """Maximum backoff after a failed renewal [s], a third of a head's lease."""
+
+
+def read_leader(prefix: str) -> RedisOperation[str]:
+    """Return the name of the head that leads, or has led last; empty if it has resigned."""
+    holder_id, until_ms = yield Command(("HMGET", f"{prefix}leader", "id", "until_ms"))
+    return holder_id.decode().rpartition("/")[0] if holder_id and until_ms != b"0" else ""
 
 
 class Leadership:

@@ -14,13 +14,20 @@ from rapid.job_queue.redis_operation import Command
 VERSION = "v1"
 """Part of every function's name, so that two versions of the library can be loaded during a roll-out."""
 
+FIRST_PRIVATE_FILE = "55"
+"""Files from this number on keep their local names to themselves, because Lua allows only 200 of them at a time."""
+
+
+def _scope(file_name: str, source: str) -> str:
+    return source if file_name < FIRST_PRIVATE_FILE else f"do\n{source}end\n"
+
 
 @cache
 def library_source() -> str:
     """Return the whole library, with a function whose name contains its checksum."""
     folder = resources.files("rapid.job_queue") / "lua"
     files = sorted((item for item in folder.iterdir() if item.name.endswith(".lua")), key=lambda item: item.name)
-    source = "\n".join(item.read_text(encoding="utf-8") for item in files)
+    source = "\n".join(_scope(item.name, item.read_text(encoding="utf-8")) for item in files)
     name = function_name(f"is_{hashlib.sha256(source.encode()).hexdigest()[:16]}")
     return f"{source}\nredis.register_function('{name}', function() return 1 end)\n"
 

@@ -150,6 +150,10 @@ class WorkerSpec(FrozenModel):
     pools: tuple[str, ...] = ("science",)
     pinned: frozenset[int] = Field(default=frozenset(), description="If given, the only detectors it takes.")
     host: str = ""
+    fault: str | None = Field(
+        default=None,
+        description="Why it should leave the jobs to others; empty if it is sound, None if it makes no checks or trials.",
+    )
 
 
 class Job(FrozenModel):
@@ -171,6 +175,11 @@ class Job(FrozenModel):
     config: dict[str, Any] = Field(default_factory=dict)
     inputs: tuple[int, ...] = ()
     mode: WorkerMode = Field(default=WorkerMode.CONSUMING, description="Worker mode at the time of the claim.")
+
+    @property
+    def is_trial(self) -> bool:
+        """Whether it only tests a resting worker. Another worker has finished it, so nothing may be stored."""
+        return self.token == 0
 
 
 class GatherJob(FrozenModel):
@@ -372,7 +381,7 @@ class WorkerState(FrozenModel):
 
     worker_id: str
     state: str = Field(
-        description="parked (waits for a job), busy, idle (between two calls), silent (heartbeat overdue)."
+        description="parked (waits for a job), busy, idle (between two calls), silent (heartbeat overdue), resting."
     )
     jobs: tuple[str, ...] = Field(default=(), description="Claimed jobs; more than one only if they are short.")
     seen_ms: int = Field(description="Redis time of its last heartbeat or other call.")

@@ -54,6 +54,7 @@ class WorkerCommands(JobQueueSettings):
                 worker.host,
                 self.lease_ms,
                 limit,
+                *([] if worker.fault is None else [worker.fault]),
             )
             if isinstance(message, bytes):
                 return decode_jobs(message)
@@ -121,12 +122,18 @@ class WorkerCommands(JobQueueSettings):
     def fail(self, job: Job, error: Mapping[str, Any]) -> RedisOperation[str]:
         """End an attempt with an error; its field ``retry`` (see `rapid.errors.Retry`) decides about another attempt.
 
-        Returns ``queued`` (it is retried after a delay), ``dead`` (it has failed permanently) or ``settled`` (the detector
+        If there is a worker that has not failed the job, the first failure is never final.
+        Returns ``queued`` (it is retried), ``dead`` (it has failed permanently) or ``settled`` (the detector
         needs no result any more).
         """
         retry = Retry(error.get("retry", Retry.NEVER))
         outcome = yield self._fcall("fail", job.job_id, job.token, to_json(dict(error)), retry.value)
         return str(outcome.decode())
+
+    @operation
+    def end_trial(self, worker_id: str, *, error: str = "", duration_s: float | None = None) -> RedisOperation[None]:
+        """Report the outcome of a trial. Without an error or a duration, its job has proved nothing."""
+        yield self._fcall("end_trial", worker_id, error, "" if duration_s is None else round(1000 * duration_s))
 
     @operation
     def release(self, job: Job, *, count_attempt: bool = False, reason: str = "released") -> RedisOperation[str]:

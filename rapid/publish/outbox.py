@@ -18,6 +18,7 @@ import asyncio
 import contextlib
 import heapq
 import itertools
+import math
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
@@ -37,6 +38,9 @@ from rapid.redaction import hide_known_secrets
 
 log = structlog.get_logger()
 
+
+GIVEN_UP_NOTICE_S = 12 * 3600.0
+"""Time for which a message that was given up counts as waiting, unless another one is sent."""
 
 MAX_DEAD_LETTERS = 20
 """Maximum number of dead letters that the status lists."""
@@ -163,12 +167,16 @@ class Outbox:
         self._waiting: dict[str, _QueueEntry] = {}
         self._heap: list[_QueueEntry] = []
         self._sequence_numbers = itertools.count()
-        self._in_flight: set[str] = set()
+        self._in_flight: dict[str, _QueueEntry] = {}
         self._versions: LruCache[str, int] = LruCache(remember)
         self._checksums: LruCache[str, str] = LruCache(remember)
         self._changed = asyncio.Event()
         self._n_untried_probes = 0
         self._n_sent = 0
+        self._served_s = -math.inf
+        self._given_up: list[float] = []
+        """The times of the first and the last dead letter since the last success."""
+        self._last_reason = ""
         self._n_dead_letters = 0
         self._is_probing = False
         self._down_since: datetime | None = None
@@ -283,13 +291,13 @@ class Outbox:
                 await self._wait_for_change(self._seconds_until_due(now))
                 continue
             key = entry.message.key
-            self._in_flight.add(key)
+            self._in_flight[key] = entry
             is_probe = self._backoff.n_failures > 0
             self._is_probing = self._is_probing or is_probe
             try:
                 await self._send(entry)
             finally:
-                self._in_flight.discard(key)
+                self._in_flight.pop(key, None)
                 if is_probe:
                     self._is_probing = False
                 self._changed.set()
@@ -358,11 +366,13 @@ class Outbox:
                     self._checksums[message.key] = md5
                     self._metrics.sent(self._destination.name, len(data), time.monotonic() - begin)
                     self._last_sent, self._last_error = datetime.now(UTC), None
+                    self._given_up, self._last_reason = [], ""
                     self._record_available()
             for key in message.obsolete:
                 await in_thread(self._destination.remove, key)
             message.on_sent()
             self.on_delivered(message)
+            self._served_s = time.monotonic()
         except Exception as error:  # noqa: BLE001 - any error concerns only this message, which is retried or fails
             self._record_failure(entry, error, is_destination_error=is_built)
             return
@@ -382,6 +392,7 @@ class Outbox:
         message = entry.message
         is_deliberate = isinstance(error, RapidError)
         reason = str(error) if is_deliberate else hide_known_secrets(f"{type(error).__name__}: {error}")[:300]
+        self._last_reason = reason
         self._metrics.failures.labels(destination=self._destination.name).inc()
         self._checksums.pop(message.key, None)  # it may have arrived nevertheless, or in part
         retry = error.retry if isinstance(error, RapidError) else None if is_destination_error else Retry.NEVER
@@ -430,6 +441,7 @@ class Outbox:
     def _make_dead_letter(self, entry: _QueueEntry, reason: str) -> None:
         key = entry.message.key
         self._n_dead_letters += 1
+        self._given_up = [*self._recent_given_up[:1], time.monotonic()]
         failed_message = UndeliveredMessage(
             key=key, error=reason, failures=max(entry.failures, 1), at=datetime.now(UTC)
         )
@@ -439,6 +451,16 @@ class Outbox:
         log.error("not published", destination=self._destination.name, key=key, error=reason)
         entry.message.on_given_up()
         self.on_change()
+
+    @property
+    def _recent_given_up(self) -> list[float]:
+        return self._given_up if self._given_up and time.monotonic() - self._given_up[-1] < GIVEN_UP_NOTICE_S else []
+
+    def _measure_unserved_s(self) -> float:
+        """Return the time for which messages have waited, or were given up, without a success."""
+        queued_s = [entry.queued_at_s for entry in (*self._waiting.values(), *self._in_flight.values())]
+        waits_begin_s = max(min(queued_s, default=math.inf), self._served_s)
+        return max(time.monotonic() - min([waits_begin_s, *self._recent_given_up]), 0.0)
 
     @property
     def status(self) -> DestinationStatus:
@@ -451,6 +473,8 @@ class Outbox:
             error=self._last_error,
             n_waiting=len(self._waiting) + len(self._in_flight),
             oldest_s=round(time.monotonic() - oldest, 1) if oldest is not None else 0.0,
+            unserved_s=round(self._measure_unserved_s(), 1),
+            unserved_reason=self._last_reason,
             n_sent=self._n_sent,
             n_dead=self._n_dead_letters,
             last_sent=self._last_sent,

@@ -29,7 +29,6 @@ from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.leadership import Leadership
 from rapid.job_queue.models import PROMPT, BatchKey, BatchState, Event, EventKind
 from rapid.publish.destinations import RowSink
-from rapid.publish.failing_destinations import report_failures
 from rapid.publish.metrics import PublishMetrics
 from rapid.publish.outbox import Outbox
 from rapid.publish.rubintv.bucket import find_settled_uploads
@@ -214,8 +213,7 @@ class Publisher:
         if self._outbox is not None:
             self._outbox.wake()
         leader_tasks = [self._follow_events(), self._make_reports(), self._write_status(), self._recheck_bucket()]
-        leader_tasks += [self._wake_sinks(), report_failures([*filter(None, [self._outbox]), *self._sinks])]
-        return leader_tasks + [sink.catch_up() for sink in self._sinks]
+        return [*leader_tasks, self._wake_sinks()] + [sink.catch_up() for sink in self._sinks]
 
     async def _recheck_bucket(self) -> None:
         """Compare with the bucket a second time, in case a late upload by the previous leader overwrote one of ours."""

@@ -206,7 +206,9 @@ def read_queue_load(job_queue: JobQueue, policy: ScalingPolicy) -> QueueLoad:
     # Use the slowest pipeline: one worker too many is better than a late exposure.
     job_times = [load.job_s for pool_loads in loads.values() for load in pool_loads if load.job_s is not None]
     live_workers = [
-        worker for worker in status.workers if worker.state != "silent" and pools & set(worker.pools.split(","))
+        worker
+        for worker in status.workers
+        if worker.state not in {"silent", "resting"} and pools & set(worker.pools.split(","))
     ]
     running = sum(pool_loads[0].running_current for pool_loads in loads.values())
     return QueueLoad(

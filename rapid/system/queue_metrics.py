@@ -8,6 +8,7 @@ from prometheus_client import REGISTRY
 from prometheus_client.core import CounterMetricFamily, GaugeMetricFamily, Metric
 from prometheus_client.registry import Collector
 
+from rapid.board.health.findings import FindingKind
 from rapid.board.health.reader import Health, HealthReader
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import JobQueueStatus
@@ -48,6 +49,14 @@ class QueueMetrics(Collector):
         for finding in health.findings:
             findings.add_metric([finding.kind, finding.stage, finding.source], finding.waited_s)
         yield findings
+
+        odd = GaugeMetricFamily(
+            "rapid_odd_process", "A process that differs from the others", labels=["process", "host", "check"]
+        )
+        for finding in health.findings:
+            if finding.kind is FindingKind.ODD_PROCESS:
+                odd.add_metric([finding.source, finding.host, finding.stage], 1)
+        yield odd
         if health.state is not None:
             yield from _describe_queue(health.state.status)
 

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from rapid.base.runtime.tasks import background_tasks, run_unless_set
+from rapid.board.health.reports import LAST_PUBLISHER, delete_reports
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -25,9 +26,11 @@ from rapid.job_queue.models import WorkerSpec
 from rapid.stores.results.store import ResultsStore
 from rapid.system.camera import load_and_register_camera
 from rapid.system.limit_files import check_requirements, check_thresholds
+from rapid.system.role_settings import has_destinations
 from rapid.system.settings import RoleSettings
 from rapid.system.starting import StartingRole, open_results_with_retries, open_role, open_with_retries, stop_on_signals
 from rapid.system.store_probes import make_file_probes, make_location_probe, make_results_probe
+from rapid.system.supervisor_pipe import is_supervised
 
 if TYPE_CHECKING:
     from fastapi import APIRouter
@@ -143,6 +146,7 @@ async def _run_head(
     from rapid.stores.results.control_log import ControlLog
     from rapid.system.alerts import make_alert_settings
     from rapid.system.camera_definitions import store_definition
+    from rapid.system.definitions import follow_definitions
     from rapid.system.kafka import MessageConsumer, make_raws_relay, make_visit_relay, run_with_readers
 
     camera = load_and_register_camera(settings.camera)
@@ -159,6 +163,8 @@ async def _run_head(
     if get_oldest_night:
         source = RecentNightsSource(source, get_oldest_night)
     await open_with_retries(lambda: job_queue.connection.run(store_definition(camera.name)), stop)
+    if is_supervised() and not has_destinations(settings):  # An earlier `rapid up` may have had a publisher.
+        await open_with_retries(lambda: job_queue.execute(delete_reports, LAST_PUBLISHER), stop)
     announcements = VisitAnnouncements(camera.name, job_queue)
     routers: tuple[APIRouter, ...] = ()
     if notified:
@@ -185,6 +191,7 @@ async def _run_head(
             round(settings.deadline_s * 1000),
         ),
         enqueued_raws=enqueued_raws,
+        self_check=role.monitor.self_check,
         services=ServiceSettings(
             control_backup=ControlBackup(control, ControlLog(results.engine)),
             rubintv=RubinTVCommands(job_queue, settings.redis_url, control) if settings.rubintv else None,
@@ -208,8 +215,10 @@ async def _run_head(
     readers: list[MessageConsumer] = [*filter(None, (raws_relay, make_visit_relay(settings, announcements)))]
     readers += [VisitStream(settings.visit_stream, announcements)] if settings.visit_stream else []
 
-    probes = make_results_probe(results), *(make_location_probe(Store.RAWS, url) for url in settings.raw_locations)
-    role.attach(head.ready, probes=probes, routers=routers)
+    probes = make_results_probe(results), *make_file_probes(settings, writes=False)
+    role.attach(
+        head.ready, probes=probes, routers=routers, describe=follow_definitions(settings, camera, with_payloads=True)
+    )
     await run_with_readers(readers, lambda: head.run(stop), stop)
     results.close()
 
@@ -251,8 +260,17 @@ async def _run_worker(settings: RoleSettings, stop: asyncio.Event, role: Startin
         ),
     )
     await open_with_retries(job_queue.load_lua_functions, stop)
-    probes = [make_results_probe(results), *make_file_probes(settings)]
-    worker = Worker(spec, job_queue, results, child, drain_s=settings.drain_s, camera=camera, probes=probes)
+    probes = [make_results_probe(results), *make_file_probes(settings, writes=True)]
+    worker = Worker(
+        spec,
+        job_queue,
+        results,
+        child,
+        drain_s=settings.drain_s,
+        camera=camera,
+        probes=probes,
+        self_check=role.monitor.self_check,
+    )
     role.attach(worker.ready, probes=probes)
     await worker.run(stop)
     results.close()
@@ -288,6 +306,7 @@ async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: Startin
     from rapid.gather.wavefront import FIT_MODULE, WavefrontStep, expects_wavefronts
     from rapid.stores.products.store import open_products
     from rapid.stores.trends.follow import TrendFollower
+    from rapid.system.definitions import follow_definitions
 
     job_queue, results = role.job_queue, await open_results_with_retries(settings, stop)
     products = await open_with_retries(lambda: asyncio.to_thread(open_products, settings.products), stop)
@@ -324,6 +343,7 @@ async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: Startin
         lease_ms=settings.gather_lease_ms,
         draws_mosaics=settings.draw_mosaics,
         requirements=check_requirements(settings),
+        self_check=role.monitor.self_check,
     )
     ready.set()
     # Preload in a thread, after reporting ready: the first summary is usually minutes away, so the start need not wait.
@@ -338,7 +358,7 @@ async def _run_gather(settings: RoleSettings, stop: asyncio.Event, role: Startin
         from rapid.system.publish import stand_in_for_publisher
 
         side_work.append(stand_in_for_publisher(settings, job_queue, camera))
-    role.attach(ready, probes=probes)
+    role.attach(ready, probes=probes, describe=follow_definitions(settings, camera, with_payloads=False))
     try:
         async with background_tasks(*side_work):
             await gatherer.run(stop)

@@ -5,7 +5,7 @@ import contextlib
 import os
 import signal
 import threading
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, TypeVar
 
@@ -111,10 +111,15 @@ class StartingRole:
     endpoints: "tuple[HealthChecks, FastAPI] | None" = None
 
     def attach(
-        self, ready: asyncio.Event, *, probes: Sequence[StoreProbe], routers: "Iterable[APIRouter]" = ()
+        self,
+        ready: asyncio.Event,
+        *,
+        probes: Sequence[StoreProbe],
+        routers: "Iterable[APIRouter]" = (),
+        describe: Callable[[], Mapping[str, str]] | None = None,
     ) -> None:
-        """Add what an assembled role has: the event that it sets once it has started, its stores, and its routes."""
-        self.monitor.probes = probes
+        """Add what an assembled role has: the event that it sets once it has started, its stores, routes and definitions."""
+        self.monitor.attach(probes, describe)
         if self.endpoints is not None:
             health, app = self.endpoints
             health.ready = ready

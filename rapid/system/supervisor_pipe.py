@@ -58,6 +58,11 @@ class SupervisorPipe:
                 os.close(descriptor)
 
 
+def is_supervised() -> bool:
+    """Return whether `rapid up` has started this process."""
+    return PIPE_VARIABLE in os.environ
+
+
 def stop_with_supervisor(stop: asyncio.Event) -> None:
     """Set an event when the supervisor of this process has ended, and send it heartbeats; do nothing without one."""
     text = os.environ.get(PIPE_VARIABLE, "")

@@ -8,6 +8,8 @@ may print freely. The products store writes each output file completely or not a
 
 from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.base.runtime.process_start import begin_startup, end_startup
+from rapid.base.runtime.progress import describe_failure
+from rapid.worker.definitions import describe_definitions
 
 if __name__ == "__main__":
     begin_startup()
@@ -90,13 +92,16 @@ class ChildWorker:
             JobKind.AFTERBURNER: AfterburnerJobs(self.runner, self._raws, self._writer, self.results, self.calibs).run,
             JobKind.BUILD: BuildJobs(self.runner, self._raws, self._writer, self.results, registrar).run,
         }
-        self._warm_up(settings)
+        self.greeting = self._warm_up(settings)
 
     def run_job(self, job: Job) -> ChildReply:
         """Run one job and write its products."""
         self._calib_cache.refresh()
         camera = load_camera(job.camera)
         pipeline = _load_configured_pipeline(job)
+        if job.is_trial:
+            self.runner.run(self._raws.read(job, camera), pipeline=pipeline, camera=camera, run_label=job.batch.run)
+            return ChildReply()
         return self._run_by_kind[pipeline.job_kind](job, pipeline, camera)
 
     def _process_raw(self, job: Job, pipeline: Pipeline, camera: Camera) -> ChildReply:
@@ -112,18 +117,24 @@ class ChildWorker:
             release_spare_file()  # The calibrations have ended.
         return ChildReply(result=run.result)
 
-    def _warm_up(self, settings: ChildSettings) -> None:
-        """Load the camera and the payloads. After a mistake in a definition, its jobs fail with the reason."""
+    def _warm_up(self, settings: ChildSettings) -> ChildReply:
+        """Load the camera and the payloads, and describe them. After a mistake in a definition, its jobs fail."""
+        reply, pipelines = ChildReply(ready=True), []
+        for name in settings.pipelines_to_preload:
+            reply.build_errors[name] = ""
+            try:
+                pipelines.append(load_pipeline(name))
+                for payload in self.runner.get_payloads(pipelines[-1]):
+                    getattr(payload, "warm_up", lambda: None)()
+            except Exception as error:  # noqa: BLE001 - a payload may raise anything, and other pipelines may work
+                reply.build_errors[name] = f"it cannot build the pipeline {name}: {describe_failure(error)}"
+                log.warning("pipeline cannot be built", pipeline=name, error=describe_failure(error))
+
         if settings.camera is not None:
             with contextlib.suppress(RapidError):
-                load_camera(settings.camera)
-
-        for name in settings.pipelines_to_preload:
-            try:
-                for payload in self.runner.get_payloads(load_pipeline(name)):
-                    getattr(payload, "warm_up", lambda: None)()
-            except RapidError as error:
-                log.warning("pipeline cannot be built", pipeline=name, error=error.message)
+                camera = load_camera(settings.camera)
+                reply.definitions = {} if settings.is_temporary else describe_definitions(camera, pipelines)
+        return reply
 
 
 def _export_to_payloads(settings: ChildSettings) -> None:
@@ -151,7 +162,7 @@ def _load_configured_pipeline(job: Job) -> Pipeline:
 def work(worker: "ChildWorker", commands: TextIO, send_reply: Callable[[ChildReply], None]) -> None:
     """Report that the child is ready, then reply to each command until the input ends."""
     end_startup()
-    send_reply(ChildReply(ready=True))
+    send_reply(worker.greeting)
     for line in commands:
         try:
             document = json.loads(line)

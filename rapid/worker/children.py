@@ -34,6 +34,8 @@ class PayloadChildren:
         ChildDiedError
             Raised if a new one does not become ready.
         """
+        if self.active is not None and self.active.pid is None:
+            self.active = None  # A cancelled trial has ended it.
         if self.active is None and self._spare_start_task is not None:
             await asyncio.gather(self._spare_start_task, return_exceptions=True)
         if self.active is None and self._spare is not None:

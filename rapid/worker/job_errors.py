@@ -30,7 +30,7 @@ def describe_error(error: BaseException) -> dict[str, Any]:
     text = "".join(traceback.format_exception(error))
     if isinstance(error, RapidError):
         return {**serialise_error(error), "traceback": text}
-    retry = Retry.LATER if isinstance(error, OSError | MemoryError) else Retry.NEVER
+    retry = Retry.LATER if isinstance(error, OSError | MemoryError) else Retry.NEVER  # for the last worker that tries
     if isinstance(error, OSError) and error.errno in HOST_ERRNOS:
         retry = Retry.WAIT
     return {

@@ -69,6 +69,10 @@ class ChildReply(NoExtraFieldsModel):
     """The child's reply: that it is ready, the result of a job, or its error."""
 
     ready: bool = False
+    definitions: dict[str, str] = Field(default_factory=dict, description="When it is ready: what decides its results.")
+    build_errors: dict[str, str] = Field(
+        default_factory=dict, description="When it is ready: why each pipeline cannot be built; empty if it can."
+    )
     more: bool = Field(default=False, description="For a preload: whether another step follows.")
     result: DetectorResult | None = None
     joins: str | None = Field(

@@ -26,12 +26,13 @@ class ChildDiedError(PayloadRetryError):
 
 
 class PayloadChild:
-    """One payload process."""
+    """One payload process. Once it has started, ``greeting`` has its definitions, and the pipelines that it cannot build."""
 
     def __init__(self, settings: ChildSettings) -> None:
         self._settings = settings
         self._process = LineProcess("rapid.worker.child", timeout_s=START_TIMEOUT_S, default_env=MALLOC_SETTINGS)
         self._lock = asyncio.Lock()
+        self.greeting = ChildReply()
 
     @property
     def pid(self) -> int | None:
@@ -47,7 +48,9 @@ class PayloadChild:
             Raised if it ends before it is ready, or takes longer than `START_TIMEOUT_S`.
         """
         try:
-            await self._process.request(self._settings.model_dump_json())
+            self.greeting = ChildReply.model_validate_json(
+                await self._process.request(self._settings.model_dump_json())
+            )
         except ChildProcessFailedError as error:
             if isinstance(error.__cause__, OSError):
                 raise error.__cause__ from None  # a worker that cannot start processes must end, and leave its jobs to others

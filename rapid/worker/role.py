@@ -19,10 +19,11 @@ import structlog
 
 from rapid.base.runtime.backoff import backoff_delays
 from rapid.base.runtime.outage import Outage
-from rapid.base.runtime.progress import Progress, Stage
+from rapid.base.runtime.progress import Stage
 from rapid.base.runtime.served_metrics import get_served_metrics
 from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
-from rapid.base.runtime.tasks import cancel, run_unless_set, run_until_first_ends
+from rapid.base.runtime.tasks import background_tasks, cancel, run_unless_set, run_until_first_ends
+from rapid.board.health.self_check import SelfCheck
 from rapid.definitions.camera.models import Camera
 from rapid.errors import LeaseLostError, RapidError, Retry, StoreError
 from rapid.job_queue.client import AsyncJobQueue
@@ -32,6 +33,7 @@ from rapid.stores.results.due_batches import DueBatchStore
 from rapid.stores.results.models import DetectorResult
 from rapid.stores.results.store import ResultsStore
 from rapid.worker.children import PayloadChildren
+from rapid.worker.fitness import WorkerFitness
 from rapid.worker.memory import report_memory
 from rapid.worker.messages import ChildReply, ChildSettings, serialise_error
 from rapid.worker.metrics import WorkerMetrics
@@ -45,7 +47,7 @@ log = structlog.get_logger()
 
 T = TypeVar("T")
 
-CLAIM_TIMEOUT_S = 60.0
+CLAIM_TIMEOUT_S = 30.0
 """Timeout of one claim [s]; then the worker claims again."""
 
 CHILD_START_S = 600.0
@@ -95,6 +97,8 @@ class Worker:
         If given, the worker preloads data for the upcoming visits that are announced for this camera.
     probes
         Checks of the stores that jobs use. If a job times out while one is unavailable, it is retried without using an attempt.
+    self_check
+        Says when other workers can do the work that this one cannot. It then takes none.
     """
 
     def __init__(
@@ -108,6 +112,7 @@ class Worker:
         metrics: WorkerMetrics | None = None,
         camera: Camera | None = None,
         probes: Sequence[StoreProbe] = (),
+        self_check: SelfCheck | None = None,
     ) -> None:
         self.spec = spec
         self._job_queue = job_queue
@@ -122,7 +127,8 @@ class Worker:
         self._job_timer = JobTimer()
         self._camera = camera
         self._probes = probes
-        self._progress = Progress(Stage.JOBS)
+        self._self_check = self_check or SelfCheck()
+        self._fitness = WorkerFitness(spec.worker_id, job_queue, self._children, self._self_check, probes)
         self._is_idle = asyncio.Event()
         self.ready = asyncio.Event()
 
@@ -132,9 +138,12 @@ class Worker:
         orders_task = asyncio.create_task(self._orders.run())
         memory_task = asyncio.create_task(report_memory(self._job_queue, self.spec.worker_id, pools=self.spec.pools))
         preload_task = asyncio.create_task(self._preload_announced_visits())
+        fitness_task = asyncio.create_task(self._fitness.follow_child())
         try:
             if not await self._warm_up(stop):
                 return
+            self._fitness.record_child()
+            await self._self_check.refresh()
             self.ready.set()
             child = self._children.active
             log.info("worker ready", pools=self.spec.pools, child_pid=child.pid if child else None)
@@ -142,12 +151,13 @@ class Worker:
             while not stop.is_set():
                 if self._orders.restart.is_set():
                     await self._restart()
+                await self._fitness.reload_if_unfit()
                 jobs = await self._claim(stop, outage)
                 self._job_timer.begin()
                 while jobs:
                     jobs = await self._run_jobs(jobs, stop)
         finally:
-            await cancel(orders_task, memory_task, preload_task)
+            await cancel(orders_task, memory_task, preload_task, fitness_task)
             await self._shut_down()
 
     async def _warm_up(self, stop: asyncio.Event) -> bool:
@@ -171,10 +181,12 @@ class Worker:
 
     async def _claim(self, stop: asyncio.Event, outage: Outage) -> tuple[Job, ...]:
         self._is_idle.set()
+        self._self_check.changed.clear()
+        spec = self.spec.model_copy(update={"fault": self._self_check.fault})
         try:
             async with outage:
-                claim = self._job_queue.claim_many(self.spec, self._claim_sizer.limit, timeout_s=CLAIM_TIMEOUT_S)
-                return await run_unless_set(stop, self._orders.restart, work=claim) or ()
+                claim = self._job_queue.claim_many(spec, self._claim_sizer.limit, timeout_s=CLAIM_TIMEOUT_S)
+                return await run_unless_set(stop, self._orders.restart, self._self_check.changed, work=claim) or ()
             return ()
         finally:
             self._is_idle.clear()
@@ -187,7 +199,10 @@ class Worker:
         """
         self._mode = jobs[0].mode
         try:
-            return await self._run_in_turn(deque(jobs), stop)
+            if not jobs[0].is_trial:
+                return await self._run_in_turn(deque(jobs), stop)
+            async with background_tasks(self._send_heartbeats(jobs[0].lease_ms)):
+                await run_unless_set(stop, self._orders.restart, work=self._fitness.make_trial(jobs[0]))
         except LeaseLostError:
             self._metrics.leases_lost.inc()
             log.warning("lease lost, result dropped")
@@ -219,17 +234,13 @@ class Worker:
                 if self._must_stop(stop) or elapsed_s > CLAIM_WINDOW_S:
                     await self._release_jobs(waiting, "its worker was slower than expected")
 
-        return await self._complete_and_claim(done, limit=0 if self._must_stop(stop) else self._claim_sizer.limit)
+        takes_more = not self._must_stop(stop) and not self._self_check.fault
+        return await self._complete_and_claim(done, limit=self._claim_sizer.limit if takes_more else 0)
 
     async def _run_and_store(self, job: Job, other_jobs: tuple[Job, ...], stop: asyncio.Event) -> _Outcome:
-        """Run a job and store its result. Only a wait is reported from here, because the head follows the failures."""
-        with self._progress.attempt(allowed_s=CHILD_START_S + job.time_limit_ms / 1000):
-            outcome = await self._run_in_child(job, other_jobs, stop)
+        outcome = await self._run_in_child(job, other_jobs, stop)
         self._job_timer.end(outcome.reply)
-        if outcome.is_lease_lost:
-            return outcome
-        with self._progress.attempt():
-            return await self._store_result(job, outcome, other_jobs)
+        return outcome if outcome.is_lease_lost else await self._store_result(job, outcome, other_jobs)
 
     async def _report_unfinished(self, job: Job, outcome: _Outcome) -> Job | None:
         """Report a job that ended without a result. If it was preempted, return the job that takes its place."""
@@ -309,6 +320,7 @@ class Worker:
                 await self._job_queue.release(job, count_attempt=False, reason=reason)
 
     async def _report_failure(self, job: Job, error: dict[str, Any]) -> None:
+        error = error | {"worker": self.spec.worker_id, "host": self.spec.host}
         state = await _retry_while_leased(job, lambda: self._job_queue.fail(job, error))
         is_missed = error.get("code") in {RawGoneError.code, RawRemovedError.code} and "raw_uri" in error
         if is_missed and state != "queued" and job.batch.run == PROMPT:
@@ -419,6 +431,13 @@ class Worker:
                 return
             if heartbeat.preempt:
                 self._orders.preempt(job)
+
+    async def _send_heartbeats(self, lease_ms: int) -> None:
+        """Stay registered while no job is leased."""
+        while True:
+            await asyncio.sleep(lease_ms / 3000)
+            with contextlib.suppress(StoreError):
+                await self._job_queue.heartbeat(self.spec.worker_id)
 
     async def _wait_for_drain_timeout(self, stop: asyncio.Event) -> None:
         await run_until_first_ends(stop.wait(), self._orders.restart.wait())

@@ -15,13 +15,12 @@ from payloads.isr.gains import list_applied_gains
 from payloads.plugin import CalibPlane, Calibs, CalibsWithReplacement
 from payloads.verification.decide import VerificationTarget, verification_metrics, verify_detector
 from payloads.verification.models import Subject, Verification
-from payloads.verification.thresholds import Thresholds, load_thresholds
+from payloads.verification.thresholds import load_thresholds
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.pipeline.models import Pipeline
 from rapid.definitions.pipeline.store import load_pipeline
-from rapid.errors import ConfigurationError
 from rapid.stores.calibs.store import VerificationOutcome
 from rapid.stores.results.models import Scalar
 from rapid.worker.run import ExcludedAmpsLookup, PipelineRun, PipelineRunner, RawInput
@@ -49,17 +48,6 @@ class CalibVerifier:
         self._runner = runner
         self._calibs_for = calibs_for
         self._thresholds_path = thresholds
-        self._last_valid_thresholds: Thresholds | None = None
-
-    def _load_thresholds(self) -> Thresholds:
-        """Return the thresholds in the file; the last valid ones if it cannot be read."""
-        try:
-            self._last_valid_thresholds = load_thresholds(self._thresholds_path)
-        except ConfigurationError as error:
-            if self._last_valid_thresholds is None:
-                raise
-            log.error("thresholds cannot be read: the previous ones remain in force", error=error.message)
-        return self._last_valid_thresholds
 
     def verify_exposure(self, run: PipelineRun, pipeline: Pipeline) -> Verification | None:
         """Verify a calibration exposure and record the verdict in its result; None if its pipeline has no verification.
@@ -76,7 +64,7 @@ class CalibVerifier:
             run.result.metrics["purpose"] = run.info.purpose.value  # This keeps it out of the trends.
         target = self._describe_verification_target(run, kind, Subject.EXPOSURE, ())
         return self._record_verification(
-            run, verify_detector(target, run.result.metrics, run.result.amps, self._load_thresholds())
+            run, verify_detector(target, run.result.metrics, run.result.amps, load_thresholds(self._thresholds_path))
         )
 
     def verify_master(
@@ -133,7 +121,9 @@ class CalibVerifier:
         for name, reason in excluded_amps.items():
             amps[name] = {**amps.get(name, {}), "excluded": reason}
         target = self._describe_verification_target(run, kind, Subject.MASTER, inputs)
-        verification = self._record_verification(run, verify_detector(target, metrics, amps, self._load_thresholds()))
+        verification = self._record_verification(
+            run, verify_detector(target, metrics, amps, load_thresholds(self._thresholds_path))
+        )
         if not verification.outcome.is_success:
             log.warning(
                 "new calib rejected",

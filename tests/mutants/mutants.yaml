@@ -161,8 +161,8 @@
   nights: [ocs_session]
 - name: the publisher wakes no destination
   file: rapid/publish/role.py
-  find: "[self._wake_sinks(), "
-  replace: "["
+  find: "[*leader_tasks, self._wake_sinks()]"
+  replace: "[*leader_tasks]"
   why: The active optics and the pointing script wait for the next periodic search.
   nights: [ocs_session]
 - name: the publisher has no ConsDB

@@ -3,7 +3,6 @@
 `rapid.system.role_monitor` publishes the reports, and `rapid.board.health.findings` says what they mean.
 """
 
-import math
 import threading
 import time
 from collections.abc import Hashable, Iterator
@@ -16,6 +15,8 @@ from rapid.errors import RapidError
 from rapid.redaction import hide_known_secrets
 
 MAX_ERROR_LENGTH = 400
+MAX_RETRY_GAP_S = 600.0
+"""If an item is remembered for longer than this, it is not retried at once, and so waits between its attempts too."""
 
 
 class Stage(StrEnum):
@@ -23,8 +24,12 @@ class Stage(StrEnum):
 
     START = "start"
     """A role opens its stores."""
+    LEADING = "leading"
+    """A head prepares and runs its services."""
     LISTING = "listing"
     ENQUEUING = "enqueuing"
+    ADMISSION = "admission"
+    """The head checks that a raw fits its camera."""
     JOBS = "jobs"
     SUMMARIES = "summaries"
     SETTLING = "settling"
@@ -32,10 +37,12 @@ class Stage(StrEnum):
     """The head evaluates the alert rules."""
     DELIVERY = "delivery"
     PLUGINS = "plugins"
+    FILES = "files"
+    """A role reads a file of the site again."""
     RECORDS = "records"
     """A role reads stored results."""
     BACKGROUND = "background"
-    """Any other task, whose errors count only as evidence about the database."""
+    """Any other task, whose errors are only logged."""
 
 
 @dataclass(frozen=True)
@@ -72,6 +79,13 @@ class _Item:
 
 _registry: "WeakSet[Progress]" = WeakSet()
 _lock = threading.Lock()
+
+
+def describe_failure(error: Exception | str) -> str:
+    """Return an error as one short line without secrets."""
+    if isinstance(error, Exception) and not isinstance(error, RapidError):
+        error = hide_known_secrets(f"{type(error).__name__}: {error}")
+    return str(error).partition("\n")[0][:MAX_ERROR_LENGTH]
 
 
 class Progress:
@@ -121,15 +135,13 @@ class Progress:
     def fail(self, error: Exception | str, item: Hashable = None, *, source: str = "", waited_s: float = 0.0) -> None:
         """Record that an attempt has failed. Give ``waited_s`` if the item is known to have waited that long."""
         if isinstance(error, RapidError):
-            source, error = str(error.facts.get("store", source)), error.message
-        elif isinstance(error, Exception):
-            error = hide_known_secrets(f"{type(error).__name__}: {error}")
+            source = str(error.facts.get("store", source))
 
         with _lock:
             state = self._find(item)
             state.allowed_s, state.ended_s = 0.0, time.monotonic()
             state.first_s = min(state.first_s, state.ended_s - waited_s)
-            state.source, state.error = source, error.partition("\n")[0][:MAX_ERROR_LENGTH]
+            state.source, state.error = source, describe_failure(error)
 
     def succeed(self, item: Hashable = None) -> None:
         """Record that an item no longer waits here."""
@@ -155,8 +167,7 @@ class Progress:
         return state.ended_s is not None and time.monotonic() - state.ended_s > self._silence_s
 
     def _measure_wait_s(self, state: _Item) -> float:
-        is_retried_at_once = math.isfinite(self._silence_s) and self.stage is not Stage.PLUGINS
-        if state.ended_s is None or not is_retried_at_once:
+        if state.ended_s is None or self._silence_s > MAX_RETRY_GAP_S:
             return time.monotonic() - state.first_s
         return state.ended_s - state.first_s
 
@@ -171,13 +182,6 @@ class Progress:
             oldest = states[waits_s.index(max(waits_s))]
             source = (oldest.source or self._source) if oldest.error else ""
             return StageReport(self.stage, round(max(waits_s), 1), source, oldest.error, len(states))
-
-    def measure_running_s(self) -> float:
-        """Return how long the oldest item has waited that is in an attempt, whatever time it may take."""
-        with _lock:
-            return max(
-                (self._measure_wait_s(state) for state in self._items.values() if state.ended_s is None), default=0.0
-            )
 
 
 def list_progress() -> list[Progress]:

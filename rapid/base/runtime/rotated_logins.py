@@ -8,12 +8,17 @@ from rapid.base.text.plain_text import strip_credentials
 from rapid.redaction import remember_url
 
 
+def read_rotated_url(variable: str) -> str:
+    """Return the URL in the file that an environment variable names; empty if there is none."""
+    with contextlib.suppress(KeyError, OSError, ValueError):  # The file may be in the middle of its replacement.
+        return Path(os.environ[variable]).expanduser().read_text(encoding="utf-8-sig").strip()
+    return ""
+
+
 def renew_login(url: str, variable: str) -> str:
     """Return the URL in the file that an environment variable names, if it differs from ``url`` only in its login."""
-    if path := os.environ.get(variable):
-        with contextlib.suppress(OSError, ValueError):  # The file may be in the middle of its replacement.
-            current = Path(path).expanduser().read_text(encoding="utf-8-sig").strip()
-            if current != url and strip_credentials(current) == strip_credentials(url):
-                remember_url(current)
-                return current
-    return url
+    current = read_rotated_url(variable)
+    if current == url or strip_credentials(current) != strip_credentials(url):
+        return url
+    remember_url(current)
+    return current

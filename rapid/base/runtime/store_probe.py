@@ -22,7 +22,7 @@ from rapid.redaction import hide_known_secrets
 log = structlog.get_logger()
 
 PROBE_TIMEOUT_S = 7.0
-"""Time after which a store counts as unresponsive [s]. Including the polling intervals, it is reported within 15 s."""
+"""Time after which a store counts as unresponsive [s]. Including the polling intervals, a process knows within 15 s."""
 
 DISK_ERRNOS = frozenset({errno.EIO, errno.ESTALE, errno.ENOTCONN, errno.ETIMEDOUT, errno.EHOSTDOWN})
 """Errors that mean a broken disk or file server. Others, such as a missing folder, show that the disk responds."""
@@ -39,6 +39,11 @@ class StoreProbe:
         The store's name in messages.
     call
         A cheap blocking call that raises if the store is unavailable.
+
+    Attributes
+    ----------
+    answered_s
+        Monotonic time at which the last call has ended.
     """
 
     def __init__(self, name: str, call: Callable[[], object]) -> None:
@@ -48,6 +53,7 @@ class StoreProbe:
         self._thread: threading.Thread | None = None
         self._no_success_since_s: float | None = None
         self._error: str | None = None
+        self.answered_s: float | None = None
         _probes.add(self)
 
     @property
@@ -85,6 +91,7 @@ class StoreProbe:
             self._error = hide_known_secrets(str(error)).partition("\n")[0][:300] or type(error).__name__
         else:
             self._error = self._no_success_since_s = None
+        self.answered_s = time.monotonic()
 
 
 async def find_unavailable(probes: Sequence[StoreProbe]) -> StoreError | None:
@@ -109,7 +116,7 @@ def ping_folder(folder: Path, *, writes: bool = False) -> None:
         if writes:
             tempfile.TemporaryFile(dir=folder, prefix=".probe").close()
     except OSError as error:
-        if error.errno in DISK_ERRNOS:
+        if error.errno in DISK_ERRNOS or (writes and error.errno != errno.ENOENT):
             raise StoreError(f"{folder}: {error.strerror}") from error
 
 

@@ -1,20 +1,29 @@
 """Decide what is wrong with the work. The status, the display, the alerts and Prometheus all show these findings.
 
+One question decides for each stage: does work wait, and has none succeeded for a minute? Errors only explain the answer.
 Pure: `rapid.board.health.reader` reads the state.
 """
 
-from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, replace
 from enum import StrEnum
 
 from rapid.base.runtime.progress import Stage, StageReport
-from rapid.board.health.reports import OVERDUE_MS, RECEIVER_PREFIX, WorkState
+from rapid.board.health.oddities import DEFINITIONS, list_failures, list_oddities, list_working, measure_overlap_s
+from rapid.board.health.reports import LAST_PUBLISHER, RECEIVER_PREFIX, ProcessReport
+from rapid.board.publishing.status import PublishStatus
 from rapid.errors import Store
+from rapid.job_queue.models import JobQueueStatus
+from rapid.job_queue.waits import PoolWait, SummaryWait, Waits
 
 MIN_FAILING_S = 5.0
-"""Time for which attempts must have failed to be shown. A single failure is retried unnoticed."""
+"""Time for which work must have waited after an error to be shown. A single failure is retried unnoticed."""
 MIN_STALL_S = 60.0
-"""Time after which an attempt that neither ends nor fails is a finding."""
+"""Time for which work must have waited to be shown without any error."""
+MIN_UNCLAIMED_S = 10.0
+"""Time for which no gather must have claimed a due summary to count as absent."""
+MAX_UNDECIDED_S = 25.0
+"""Time that the other processes have for checking a store that one has reported."""
 
 
 class FindingKind(StrEnum):
@@ -28,52 +37,111 @@ class FindingKind(StrEnum):
     STUCK_JOBS = "stuck_jobs"
     STUCK_NIGHTS = "stuck_nights"
     SERVICE = "service"
-    """A destination, a receiver, a plugin or the evaluation of alerts fails, or a stored row is damaged."""
+    """A destination, a receiver, a plugin, a file of the site or the alerting fails, or a stored row is damaged."""
+    ODD_PROCESS = "odd_process"
+    """One process fails where others succeed, or has other definitions."""
+    IDLE_STORE = "idle_store"
+    """Another store fails in all processes, but no work has waited for it yet. This raises no alert."""
 
     @property
     def stops_verdicts(self) -> bool:
         """Whether exposures get no verdict."""
-        return self not in {FindingKind.STUCK_NIGHTS, FindingKind.SERVICE}
+        return self not in {FindingKind.STUCK_NIGHTS, FindingKind.SERVICE, FindingKind.ODD_PROCESS}
 
 
-LASTING_S = {FindingKind.STUCK_JOBS: 60.0, FindingKind.STUCK_NIGHTS: 0.0, FindingKind.SERVICE: 60.0}
+LASTING_S = {
+    FindingKind.STUCK_JOBS: 60.0,
+    FindingKind.STUCK_NIGHTS: 0.0,
+    FindingKind.SERVICE: 60.0,
+    FindingKind.ODD_PROCESS: 30.0,
+}
 DEFAULT_LASTING_S = 45.0
 """The waits from which findings raise an alert. A restart or a failover takes less, and all are told in two minutes."""
 
-KINDS: dict[str, FindingKind] = {
-    Stage.JOBS: FindingKind.STUCK_JOBS,
-    Stage.SETTLING: FindingKind.STUCK_NIGHTS,
-    Stage.ALERTS: FindingKind.SERVICE,
-    Stage.DELIVERY: FindingKind.SERVICE,
-    Stage.PLUGINS: FindingKind.SERVICE,
-    Stage.RECORDS: FindingKind.SERVICE,
+
+@dataclass(frozen=True)
+class _StageSpec:
+    kind: FindingKind
+    effect: str
+    action: str = ""
+
+
+STAGES: dict[str, _StageSpec] = {
+    Stage.START: _StageSpec(FindingKind.STOPPED, "A role cannot start"),
+    Stage.LEADING: _StageSpec(FindingKind.NO_HEAD, "The head does not work, so new raws are not found"),
+    Stage.LISTING: _StageSpec(FindingKind.STOPPED, "New raws cannot be found"),
+    Stage.ENQUEUING: _StageSpec(FindingKind.STOPPED, "New raws cannot be enqueued"),
+    Stage.ADMISSION: _StageSpec(FindingKind.STUCK_JOBS, "New raws get no jobs", "Remove that cause, and restart."),
+    Stage.JOBS: _StageSpec(
+        FindingKind.STUCK_JOBS,
+        "Jobs cannot finish",
+        "Remove that cause. Jobs that are waiting then go on by themselves; `rapid jobs discard` ends one.",
+    ),
+    Stage.SUMMARIES: _StageSpec(FindingKind.STOPPED, "Summaries cannot be made"),
+    Stage.SETTLING: _StageSpec(
+        FindingKind.STUCK_NIGHTS,
+        "Grades cannot be renewed",
+        "Live verdicts go on. Call support before you use the reports or keepers of these nights.",
+    ),
+    Stage.ALERTS: _StageSpec(FindingKind.SERVICE, "Alerts cannot be raised"),
+    Stage.DELIVERY: _StageSpec(
+        FindingKind.SERVICE,
+        "Results do not reach {source}",
+        "Check that service. What it lacks is sent when it is back.",
+    ),
+    Stage.PLUGINS: _StageSpec(
+        FindingKind.SERVICE, "The {source} does not work", "Check what it needs, or correct or uninstall its package."
+    ),
+    Stage.FILES: _StageSpec(
+        FindingKind.SERVICE,
+        "The {source} has a mistake",
+        "Correct the file. Its last valid content applies until then.",
+    ),
+    Stage.RECORDS: _StageSpec(
+        FindingKind.SERVICE,
+        "A stored result is damaged",
+        "Check the disk of the database, and restore the row from a backup.",
+    ),
 }
-EFFECTS: dict[str, str] = {
-    Stage.START: "A role cannot start",
-    Stage.LISTING: "New raws cannot be found",
-    Stage.ENQUEUING: "New raws cannot be enqueued",
-    Stage.JOBS: "Jobs cannot finish",
-    Stage.SUMMARIES: "Summaries cannot be made",
-    Stage.SETTLING: "Grades cannot be renewed",
-    Stage.ALERTS: "Alerts cannot be raised",
-    Stage.DELIVERY: "Results do not reach {source}",
-    Stage.PLUGINS: "The {source} does not work",
-    Stage.RECORDS: "A stored result is damaged",
+SHARED_STORE_EFFECTS: dict[str, str] = {
     Store.REDIS: "Redis fails, so no image is processed",
     Store.RESULTS: "The results store fails, so no image gets a verdict",
 }
-ACTIONS: dict[str, str] = {
+STORE_ACTIONS: dict[str, str] = {
     Store.REDIS: "Check that Redis runs and accepts the password, and that its memory and its disk have room.",
     Store.RESULTS: "Check that the database runs and accepts the password and writes, and that its disk has room.",
     Store.RAWS: "Check the folder or bucket of the raws, and the key or the permission to read it.",
     Store.PRODUCTS: "Check the folder or bucket of the products, its room, and the key or the permission to write it.",
     Store.CALIBS: "Check the folder of the calibs.",
-    Stage.JOBS: "Remove that cause. Jobs that are waiting then go on by themselves; `rapid jobs discard` ends one.",
-    Stage.SETTLING: "Live verdicts go on. Call support before you use the reports or keepers of these nights.",
-    Stage.DELIVERY: "Check that service. What it lacks is sent when it is back.",
-    Stage.PLUGINS: "Check what it needs, or correct or uninstall its package.",
-    Stage.RECORDS: "Check the disk of the database, and restore the row from a backup.",
 }
+ABSENT_ROLES = {
+    "head": ("No head is running, so new raws are not found.", "Start one with `rapid up` or `rapid head`."),
+    "worker": ("No worker is running: nothing will be processed.", "Start workers, or call support."),
+    "gather": (
+        "No gather is responding, so images get no final verdict.",
+        "Restart `rapid up`, or start one with `rapid gather`.",
+    ),
+    "publisher": (
+        "No publisher is running, so neither results nor alerts are sent.",
+        "Restart `rapid up`, or start one with `rapid publish`.",
+    ),
+}
+"""What the absence of a role means, and what to do."""
+
+STAGES_OF_ROLES = {"worker": Stage.JOBS, "gather": Stage.SUMMARIES}
+"""The stages whose outcome the job queue knows, by the role whose errors explain them."""
+REPORTED_STAGES = STAGES.keys() - {*STAGES_OF_ROLES.values(), Stage.START}
+
+
+@dataclass(frozen=True)
+class WorkState:
+    """What Redis has about the work of all processes."""
+
+    status: JobQueueStatus
+    waits: Waits
+    processes: Sequence[ProcessReport] = ()
+    publishing: PublishStatus | None = None
+    has_publisher: bool = False
 
 
 @dataclass(frozen=True)
@@ -83,9 +151,11 @@ class Finding:
     Attributes
     ----------
     source
-        The store, destination or plugin that fails; otherwise the stage.
+        The store, destination, plugin or process that fails; otherwise the stage.
     n_items
         Number of jobs, summaries or nights that wait.
+    host
+        The host of an odd process.
     """
 
     kind: FindingKind
@@ -95,16 +165,22 @@ class Finding:
     action: str
     waited_s: float
     n_items: int = 1
+    host: str = ""
 
     @property
     def text(self) -> str:
-        """What is wrong, and what to do. It does not change with time."""
+        """What is wrong, and what to do."""
         return f"{self.cause} {self.action}"
+
+    @property
+    def is_stored_wait(self) -> bool:
+        """Whether its time comes from the job queue, and so includes any time in which nothing could run."""
+        return self.stage in {*STAGES_OF_ROLES.values(), "gather"} or self.source == "publisher"
 
     @property
     def is_lasting(self) -> bool:
         """Whether it has lasted long enough for an alert."""
-        return self.waited_s >= LASTING_S.get(self.kind, DEFAULT_LASTING_S)
+        return self.kind is not FindingKind.IDLE_STORE and self.waited_s >= LASTING_S.get(self.kind, DEFAULT_LASTING_S)
 
 
 def list_findings(
@@ -121,14 +197,20 @@ def list_findings(
     without_head_s
         Time for which the caller has seen no leader.
     """
-    reports = [*own_reports, *(state.reports if state else ())]
-    findings = [_explain(report) for report in reports if is_fault(report) and not _is_outdated(report, state)]
-    if state is not None:
-        findings += _find_absent_roles(state, without_head_s)
+    if state is None:
+        return _keep_first_of_sources(_explain(report) for report in own_reports if is_fault(report))
 
-    if any(finding.kind is FindingKind.SHARED_STORE for finding in findings):  # All else waits for it.
-        findings = [finding for finding in findings if finding.kind is FindingKind.SHARED_STORE]
-    return _keep_first_of_sources(findings)
+    outages = [_explain(report) for report in own_reports if report.source == Store.REDIS and is_fault(report)]
+    outages += _find_common_outages(state.processes)
+    if shared := [finding for finding in outages if finding.kind is FindingKind.SHARED_STORE]:
+        return _keep_first_of_sources(shared)  # All else waits for it.
+
+    waits = [*_list_reported_waits(state, own_reports), *_list_stored_waits(state)]
+    findings = [*outages, *(_explain(report) for report in waits if is_fault(report))]
+    if not state.status.leader and not any(report.stage == Stage.LEADING and is_fault(report) for report in waits):
+        findings.append(_describe_absence(FindingKind.NO_HEAD, Stage.LISTING, "head", without_head_s))
+    findings = [_blame_absent_role(finding, state) for finding in findings]
+    return _keep_first_of_sources([*findings, *_name_odd_processes(state, findings)])
 
 
 def describe_due_night(day_obs: int, reason: str) -> str:
@@ -137,46 +219,141 @@ def describe_due_night(day_obs: int, reason: str) -> str:
 
 
 def is_fault(report: StageReport) -> bool:
-    """Return whether a report is one of a fault, and not of work that takes its time."""
-    if report.stage == Stage.BACKGROUND and report.source != Store.RESULTS:
-        return False
-    if report.stage in {Stage.PLUGINS, Stage.RECORDS, Stage.SETTLING}:  # Their failures are not retried at once.
-        return bool(report.error)
+    """Return whether work has waited so long that it is not merely taking its time."""
     return report.waited_s >= (MIN_FAILING_S if report.error else MIN_STALL_S)
 
 
-def _is_outdated(report: StageReport, state: WorkState | None) -> bool:
-    """Return whether another gather has made the summaries for which one has lacked a store."""
-    if state is None or report.stage != Stage.SUMMARIES or not report.source:
-        return False
-    return not state.status.gathers_due and not state.status.gathers_running
+def _find_common_outages(processes: Sequence[ProcessReport]) -> Iterator[Finding]:
+    """Yield the stores that no process can use."""
+    for report, name, check in list_failures(processes):
+        waited_s = check.first_s + report.age_s
+        if name not in set(Store) or waited_s < MIN_FAILING_S:
+            continue
+
+        working = list_working(name, processes)
+        is_contradicted = any(measure_overlap_s(name, report, peer) > 0 for peer in working)
+        has_ended = any(peer.checks[name].last_s + peer.age_s < check.last_s + report.age_s for peer in working)
+        if not (is_contradicted or has_ended or (working and waited_s < MAX_UNDECIDED_S)):
+            yield _explain(StageReport(Stage.BACKGROUND, waited_s, name, check.error))
+
+
+def _list_reported_waits(state: WorkState, own_reports: Sequence[StageReport]) -> Iterator[StageReport]:
+    """Yield the work of which no store knows, such as the raws that the leading head has yet to find."""
+    yield from (report for report in own_reports if report.stage in REPORTED_STAGES)
+
+    for process in state.processes:
+        if process.role == "head" and state.status.leader not in {"", process.process}:
+            continue
+        yield from (
+            replace(report, process=process.title) for report in process.stages if report.stage in REPORTED_STAGES
+        )
+        for _, name, check in list_failures([process] if process.role == "head" else []):
+            if name in {Store.RAWS, Store.RESULTS} and check.first_s >= MAX_UNDECIDED_S:  # A standby would lead by now.
+                yield StageReport(Stage.LISTING, check.first_s, name, f"{process.title}: {check.error}")
+
+
+def _list_stored_waits(state: WorkState) -> Iterator[StageReport]:
+    """Yield the jobs, summaries and messages that wait, each with the error that explains it best."""
+    for pool in state.waits.pools:
+        if pool.error or not pool.is_starting:
+            yield _explain_wait(pool, "worker", state.processes, _describe_pool(pool))
+
+    if summaries := state.waits.summaries:
+        yield _explain_wait(summaries, "gather", state.processes, None)
+
+    for destination in state.publishing.destinations if state.publishing and state.has_publisher else ():
+        source = destination.title or f"destination {destination.name}"
+        if destination.unserved_s >= MIN_STALL_S or source.startswith(RECEIVER_PREFIX):
+            reason = destination.unserved_reason
+            yield StageReport(Stage.DELIVERY, destination.unserved_s, source, reason, max(destination.n_waiting, 1))
+
+    publishers = [report for report in state.processes if report.role in {"publish", LAST_PUBLISHER}]
+    if publishers and not state.has_publisher:
+        yield StageReport(Stage.DELIVERY, max(report.age_s for report in publishers), process=LAST_PUBLISHER)
+
+
+def _describe_pool(pool: PoolWait) -> StageReport | None:
+    """Return what the job queue knows of why a pool's jobs wait. A failure that names no store may be a bad raw's."""
+    if not pool.n_workers:
+        reason = f"no worker of pool {pool.pool} is ready; start one with `rapid worker --pools {pool.pool}`"
+        return StageReport(Stage.JOBS, 0.0, error=reason)
+    if pool.error and (pool.error.store or pool.waited_ms >= 1000 * MIN_STALL_S):
+        return StageReport(Stage.JOBS, 0.0, pool.error.store, pool.error.message)
+    return None
+
+
+def _explain_wait(
+    wait: PoolWait | SummaryWait, role: str, processes: Sequence[ProcessReport], known: StageReport | None
+) -> StageReport:
+    """Return a wait with its cause: a store that a process of the role cannot use, or else the last error."""
+    stage, own = STAGES_OF_ROLES[role], [process for process in processes if process.role == role]
+    causes = [
+        StageReport(stage, 0.0, name, f"{process.title}: {check.error}" if len(own) == 1 else check.error)
+        for process, name, check in list_failures(own)
+        if name in set(Store) and not list_working(name, own)
+    ]
+    causes = [known, *causes] if known and known.source else [*causes, *filter(None, [known])]
+    causes += [
+        replace(error, process=process.title) for process in own for error in process.stages if error.stage == stage
+    ]
+
+    cause = causes[0] if causes else StageReport(stage, 0.0, process=f"the {role}s")
+    return replace(cause, waited_s=wait.waited_ms / 1000, n_items=wait.n_items)
+
+
+def _blame_absent_role(finding: Finding, state: WorkState) -> Finding:
+    """Return a finding on summaries or messages as the absence of their role, if nobody has even tried them."""
+    summaries = state.waits.summaries
+    if finding.source == Stage.SUMMARIES and summaries and summaries.unclaimed_ms >= 1000 * MIN_UNCLAIMED_S:
+        return _describe_absence(FindingKind.NO_GATHER, "gather", "gather", finding.waited_s, finding.n_items)
+    if finding.source == Stage.DELIVERY:
+        return _describe_absence(FindingKind.SERVICE, Stage.DELIVERY, "publisher", finding.waited_s)
+    return finding
+
+
+def _describe_absence(kind: FindingKind, stage: str, role: str, waited_s: float, n_items: int = 1) -> Finding:
+    return Finding(kind, stage, role, *ABSENT_ROLES[role], waited_s, n_items)
 
 
 def _explain(report: StageReport) -> Finding:
-    is_shared = report.source in {Store.REDIS, Store.RESULTS}
-    kind = FindingKind.SHARED_STORE if is_shared else KINDS.get(report.stage, FindingKind.STOPPED)
-    effect = EFFECTS.get(report.source if is_shared else report.stage, "Work is held up").format(source=report.source)
-    if report.source.startswith(RECEIVER_PREFIX):
+    spec = STAGES.get(report.stage, _StageSpec(FindingKind.IDLE_STORE, "A store fails"))
+    kind, effect = spec.kind, spec.effect.format(source=report.source)
+    if report.source in SHARED_STORE_EFFECTS:
+        kind, effect = FindingKind.SHARED_STORE, SHARED_STORE_EFFECTS[report.source]
+    elif report.source.startswith(RECEIVER_PREFIX):
         effect = f"Alerts do not reach {report.source.removeprefix('alert ')}"
 
     action = f"Read the log of {report.process or 'the head'}, and restart it if that does not help."
     if report.error:
-        action = ACTIONS.get(report.source) or ACTIONS.get(report.stage, action)
-    reason = report.error.rstrip(".") or "an attempt has neither ended nor failed for a minute"
-    if report.source in {Store.RAWS, Store.PRODUCTS, Store.CALIBS} and report.source not in reason:
-        reason = f"{report.source}: {reason}"
+        action = STORE_ACTIONS.get(report.source) or spec.action or action
+    reason = _name_store(report.source, report.error) or "none has succeeded or failed for a minute"
     source = report.source or report.stage
     return Finding(kind, report.stage, source, f"{effect} ({reason}).", action, report.waited_s, report.n_items)
 
 
-def _find_absent_roles(state: WorkState, without_head_s: float) -> Iterable[Finding]:
-    if not state.status.leader:
-        cause, action = "No head is running, so new raws are not found.", "Start one with `rapid up` or `rapid head`."
-        yield Finding(FindingKind.NO_HEAD, Stage.LISTING, "head", cause, action, without_head_s)
-    if n_overdue := state.n_overdue_summaries:
-        cause = "No gather is responding, so images get no final verdict."
-        action = "Restart `rapid up`, or start one with `rapid gather`."
-        yield Finding(FindingKind.NO_GATHER, "gather", "gather", cause, action, OVERDUE_MS / 1000, n_overdue)
+def _name_store(source: str, error: str) -> str:
+    is_unnamed = source in {Store.RAWS, Store.PRODUCTS, Store.CALIBS} and source not in error
+    return (f"{source}: {error}" if is_unnamed else error).rstrip(".")
+
+
+def _name_odd_processes(state: WorkState, findings: Sequence[Finding]) -> Iterator[Finding]:
+    """Yield the processes that differ from the others, unless their error already explains a stoppage."""
+    oddities = [
+        (report.process, report.host, source, _name_store(source, reason), waited_s)
+        for report, source, reason, waited_s in list_oddities(state.processes, state.status.leader)
+    ]
+    oddities += [
+        (worker.id, worker.host, Stage.JOBS, worker.message.rstrip("."), worker.waited_ms / 1000)
+        for worker in state.waits.odd_workers
+    ]
+    for process, host, source, reason, waited_s in oddities:
+        if waited_s < MIN_FAILING_S or any(reason in one.cause and process in one.cause for one in findings):
+            continue
+        action = "Check that machine. Others do its work if they can, and it returns by itself once it works."
+        if source == DEFINITIONS:
+            action = "Give it the same files and packages, and restart it."
+        cause = f"The process {process} on {host} does not work like the others ({reason})."
+        yield Finding(FindingKind.ODD_PROCESS, source, process, cause, action, waited_s, host=host)
 
 
 def _keep_first_of_sources(findings: Iterable[Finding]) -> list[Finding]:

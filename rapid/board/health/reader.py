@@ -6,13 +6,18 @@ from dataclasses import dataclass
 
 from rapid.base.runtime.progress import Progress, Stage, StageReport, list_reports
 from rapid.base.runtime.reply_timeout import reply_timeout
-from rapid.board.health.findings import MIN_FAILING_S, Finding, list_findings
-from rapid.board.health.reports import WorkState, check_writes, read_work
+from rapid.board.health.findings import DEFAULT_LASTING_S, MIN_FAILING_S, Finding, FindingKind, WorkState, list_findings
+from rapid.board.health.reports import check_writes, read_reports
+from rapid.board.publishing.store import get_status, has_active_publisher
 from rapid.errors import Store, StoreError
 from rapid.job_queue.client import JobQueue
 from rapid.job_queue.connection import AsyncConnection
 from rapid.job_queue.keys import prefix
+from rapid.job_queue.library import call_function
 from rapid.job_queue.redis_errors import is_not_permitted
+from rapid.job_queue.redis_operation import RedisOperation
+from rapid.job_queue.replies import decode_status
+from rapid.job_queue.waits import read_waits
 
 REDIS_TIMEOUT_S = 5.0
 MAX_READING_GAP_S = 30.0
@@ -21,11 +26,30 @@ MAX_READING_GAP_S = 30.0
 
 @dataclass(frozen=True)
 class Health:
-    """The findings, and the state of Redis unless it cannot be read."""
+    """The findings, and the state of Redis unless it cannot be read.
+
+    Attributes
+    ----------
+    is_settled
+        Whether Redis and the results store have worked for so long that the work which waited for them, or for the
+        start of the system, should have gone on.
+    """
 
     findings: Sequence[Finding]
     state: WorkState | None
     redis_error: str = ""
+    is_settled: bool = False
+
+
+def read_work(prefix: str) -> RedisOperation[WorkState]:
+    """Return the state of the work."""
+    return WorkState(
+        status=decode_status((yield call_function("status", prefix))),
+        waits=(yield from read_waits(prefix)),
+        processes=(yield from read_reports(prefix)),
+        publishing=(yield from get_status(prefix)),
+        has_publisher=(yield from has_active_publisher(prefix)),
+    )
 
 
 def read_findings(job_queue: JobQueue, known_reports: Sequence[StageReport] = ()) -> list[Finding]:
@@ -46,7 +70,7 @@ class HealthReader:
         self.connection = AsyncConnection(url, outage_s=0.0)
         self._prefix = prefix(camera)
         self._redis = Progress(Stage.ENQUEUING, silence_s=MAX_READING_GAP_S)
-        self._head_seen_s = time.monotonic()
+        self._head_seen_s = self._outage_seen_s = time.monotonic()
 
     async def close(self) -> None:
         """Close the connection."""
@@ -74,4 +98,9 @@ class HealthReader:
             self._head_seen_s = time.monotonic()
         own_reports = list_reports()
         findings = list_findings(state, own_reports, without_head_s=time.monotonic() - self._head_seen_s)
-        return Health(findings, state, redis_error)
+
+        if redis_error or any(
+            finding.kind is FindingKind.SHARED_STORE and not finding.is_stored_wait for finding in findings
+        ):
+            self._outage_seen_s = time.monotonic()
+        return Health(findings, state, redis_error, time.monotonic() - self._outage_seen_s >= DEFAULT_LASTING_S)

@@ -1,83 +1,118 @@
-"""The processes' reports about work that waits or fails, and what the job queue itself shows of that.
+"""What each process reports of itself: its errors, the outcome of its checks, and its definitions.
 
-A process repeats its report while it has one, so the report of a process that has died expires by itself.
+A process repeats its report, so the report of a process that has died expires by itself.
 """
 
-import json
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass, replace
+
+from pydantic import Field, ValidationError
 
 from rapid.base.runtime.progress import StageReport
-from rapid.job_queue.library import call_function
-from rapid.job_queue.models import JobQueueStatus
+from rapid.documents import Model
 from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs, to_json
-from rapid.job_queue.replies import decode_status
 
 REPORT_TTL_S = 10
-"""Time for which a report is valid. Processes repeat it three times within this time."""
-
-OVERDUE_MS = 60_000
-"""Time after which a summary that no gather has claimed is overdue [ms]. A restart takes less."""
+"""Default time for which a report is valid."""
 
 RECEIVER_PREFIX = "alert receiver"
 """How the source of a report about a receiver of alerts begins."""
+
+LAST_PUBLISHER, ROLLOUT = "last publisher", "rollout"
+"""The roles of reports that outlast their writers. They say that a publisher is expected, and that a group of workers
+has been given another image."""
+
+ROLLOUT_TTL_S = 7 * 86_400
 
 _KEY = "silent_stores"
 _CHECK_FIELD = "check of writes"
 
 
-@dataclass(frozen=True)
-class WorkState:
-    """What Redis has about the work of all processes. Summaries are overdue only while no gather is running."""
+class Check(Model):
+    """An unbroken series of successes or failures of one thing that a process needs, such as a store."""
 
-    status: JobQueueStatus
-    reports: Sequence[StageReport]
-    n_overdue_summaries: int
+    error: str = Field(default="", description="The last error; empty for successes.")
+    first_s: float = Field(description="Time from the first of them until the report.")
+    last_s: float = Field(description="Time from the last of them until the report.")
+
+
+class ProcessReport(Model):
+    """The report of one process."""
+
+    process: str = ""
+    role: str = ""
+    host: str = ""
+    stages: list[StageReport] = Field(default_factory=list, description="The operations that fail or last.")
+    checks: dict[str, Check] = Field(default_factory=dict)
+    definitions: dict[str, str] = Field(
+        default_factory=dict, description="The version or checksum of what decides its results."
+    )
+    witnesses: dict[str, str] = Field(default_factory=dict, description="A file that it sees in each of its folders.")
+    at_s: float = Field(default=0.0, description="Redis time of writing.")
+    ttl_s: int = REPORT_TTL_S
+    age_s: float = Field(default=0.0, exclude=True)
+
+    @property
+    def title(self) -> str:
+        """Its name and host, for messages."""
+        return f"{self.process} on {self.host}" if self.host else self.process
+
+
+def put_report(prefix: str, report: ProcessReport) -> RedisOperation[None]:
+    """Replace the report of a process."""
+    key, now_s = prefix + _KEY, (yield from _read_time_s())
+    reasons = {stage.source: stage.error for stage in report.stages if stage.source}  # Version 0.8.0 needs this field.
+    document = report.model_dump(mode="json") | {"at_s": now_s, "reasons": reasons}
+    yield Command(("HSET", key, report.process, to_json(document)))
+    # The key lives as long as its longest report. GT alone would not give a new key an expiry.
+    yield Command(("EXPIRE", key, report.ttl_s, "NX"))
+    yield Command(("EXPIRE", key, report.ttl_s, "GT"))
 
 
 def put_reports(
     prefix: str, process: str, reports: Sequence[StageReport], *, ttl_s: int = REPORT_TTL_S
 ) -> RedisOperation[None]:
-    """Replace the reports of a process. A command that cannot repeat them gives a longer ``ttl_s``."""
-    key = prefix + _KEY
-    if not reports:
-        yield Command(("HDEL", key, process))
-        return
-    now_s, _ = yield Command(("TIME",))
-    reasons = {report.source: report.error for report in reports if report.source}  # for readers of the documented key
-    document = {"at_s": int(now_s), "ttl_s": ttl_s, "reasons": reasons, "stages": list(map(asdict, reports))}
-    yield Command(("HSET", key, process, to_json(document)))
-    # The key lives as long as its longest report. GT alone would not give a new key an expiry.
-    yield Command(("EXPIRE", key, ttl_s, "NX"))
-    yield Command(("EXPIRE", key, ttl_s, "GT"))
+    """Replace the errors of a command, which cannot repeat them and so gives a longer ``ttl_s``."""
+    yield from put_report(prefix, ProcessReport(process=process, stages=list(reports), ttl_s=ttl_s))
+
+
+def announce_rollout(prefix: str, group: str) -> RedisOperation[None]:
+    """Record that the workers whose names begin with that of a group differ from the head on purpose."""
+    yield from put_report(prefix, ProcessReport(process=f"{ROLLOUT} {group}", role=ROLLOUT, ttl_s=ROLLOUT_TTL_S))
+
+
+def delete_reports(prefix: str, *processes: str) -> RedisOperation[None]:
+    """Delete the reports of some processes."""
+    yield Command(("HDEL", prefix + _KEY, *processes))
 
 
 def check_writes(prefix: str) -> RedisOperation[None]:
     """Fail if Redis refuses reports, as when its memory or its disk is full. Their absence then means nothing."""
     yield Command(("HSET", prefix + _KEY, _CHECK_FIELD, to_json({"at_s": 0, "reasons": {}})))
-    yield Command(("HDEL", prefix + _KEY, _CHECK_FIELD))
+    yield from delete_reports(prefix, _CHECK_FIELD)
 
 
-def read_reports(prefix: str) -> RedisOperation[list[StageReport]]:
+def read_reports(prefix: str, *, deletes_expired: bool = False) -> RedisOperation[list[ProcessReport]]:
     """Return the present reports of all processes."""
     keys_and_values = yield Command(("HGETALL", prefix + _KEY))
-    if not keys_and_values:
-        return []
-    now_s, _ = yield Command(("TIME",))
-    reports = []
+    now_s = yield from _read_time_s()
+
+    reports, expired = [], []
     for process, text in sorted(decode_pairs(keys_and_values).items()):
-        document = json.loads(text)
-        if abs(int(now_s) - document["at_s"]) > document.get("ttl_s", REPORT_TTL_S):
+        try:
+            report = ProcessReport.model_validate_json(text)
+        except ValidationError:
             continue
-        stages = [StageReport(**fields) for fields in document.get("stages", ())]
-        reports += [replace(report, process=process.decode()) for report in stages]
+        report.process, report.age_s = process.decode(), now_s - report.at_s
+        if abs(report.age_s) <= report.ttl_s:
+            reports.append(report)
+        else:
+            expired.append(report.process)
+
+    if expired and deletes_expired:
+        yield from delete_reports(prefix, *expired)
     return reports
 
 
-def read_work(prefix: str) -> RedisOperation[WorkState]:
-    """Return the state of the work."""
-    status = decode_status((yield call_function("status", prefix)))
-    n_overdue = 0
-    if status.gathers_due and not status.gathers_running:
-        n_overdue = yield Command(("ZCOUNT", f"{prefix}gathers", "-inf", status.now_ms - OVERDUE_MS))
-    return WorkState(status, (yield from read_reports(prefix)), int(n_overdue))
+def _read_time_s() -> RedisOperation[float]:
+    seconds, microseconds = yield Command(("TIME",))
+    return int(seconds) + int(microseconds) / 1e6

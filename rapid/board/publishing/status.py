@@ -33,6 +33,11 @@ class DestinationStatus(BaseModel):
     error: str | None = Field(default=None, description="Last error, until the next success.")
     n_waiting: int = 0
     oldest_s: float = Field(default=0.0, description="Waiting time of the oldest message [s].")
+    unserved_s: float = Field(
+        default=0.0, description="Time for which messages have waited, or were given up, without a success [s]."
+    )
+    unserved_reason: str = Field(default="", description="The last error during that time.")
+    title: str = Field(default="", description="Its name in messages, if it is a receiver of alerts.")
     n_sent: int = Field(default=0, description="Messages sent since the role's start.")
     n_dead: int = Field(default=0, description="Failed messages since the role's start.")
     last_sent: datetime | None = None

@@ -180,11 +180,15 @@ def _begin_in_lower_case(sentence: str) -> str:
 def _describe_findings(job_queue: Any, due: dict[int, str | None]) -> list[str]:
     """Return the findings, and any further reason why jobs wait. ``due`` has the error of each due night."""
     from rapid.base.runtime.progress import Stage, StageReport
-    from rapid.board.health.findings import FindingKind, describe_due_night
+    from rapid.board.health.findings import MIN_FAILING_S, FindingKind, describe_due_night
     from rapid.board.health.reader import read_findings
     from rapid.job_queue.waiting import explain_waiting_jobs
 
-    nights = [StageReport(Stage.SETTLING, 0.0, error=describe_due_night(day, why)) for day, why in due.items() if why]
+    nights = [
+        StageReport(Stage.SETTLING, MIN_FAILING_S, error=describe_due_night(day, why))
+        for day, why in due.items()
+        if why
+    ]
     camera_note = f" This is the job queue of {job_queue.instrument}; use --camera to select another camera."
     lines = [
         _begin_in_lower_case(one_line(finding.text)) + camera_note * (finding.kind is FindingKind.NO_HEAD)

@@ -5,14 +5,17 @@ These are the head (which enqueues jobs), the workers, and the gather (which com
 
 import asyncio
 import time
+from collections.abc import Sequence
 from datetime import UTC, datetime
 
 import structlog
 
-from rapid.board.health.reports import read_work
+from rapid.board.health.findings import ABSENT_ROLES, Finding, FindingKind, list_findings
+from rapid.board.health.reader import read_work
 from rapid.board.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
 from rapid.board.next_visit.store import get_announced
 from rapid.display.headline import AvailableRoles
+from rapid.display.live.backend_health import needs_banner
 from rapid.display.live.reader import EventReader
 from rapid.errors import StoreError
 from rapid.job_queue.models import JobQueueStatus
@@ -56,9 +59,13 @@ def _worker_states(status: JobQueueStatus) -> list[str]:
 
 
 def available_roles(
-    status: JobQueueStatus, supervisors: list[SupervisorRecord], *, n_starting: int = 0, n_overdue: int = 0
+    status: JobQueueStatus,
+    supervisors: list[SupervisorRecord],
+    *,
+    n_starting: int = 0,
+    findings: Sequence[Finding] = (),
 ) -> AvailableRoles:
-    """Return the available roles.
+    """Return the available roles, with the most basic of the findings that has no banner of its own.
 
     Parameters
     ----------
@@ -66,18 +73,27 @@ def available_roles(
         Supervisors of workers. Workers that they run but that have not registered yet are counted as starting.
     n_starting
         Number of workers that have reported that they are starting.
-    n_overdue
-        Number of summaries that are overdue because no gather has claimed them.
     """
     states = _worker_states(status)
     n_workers = len(states) - states.count("silent")
+    n_launched = sum(supervisor.n_workers for supervisor in supervisors) - len(states)
+    n_starting = 0 if n_workers else max(n_starting, n_launched)
+
+    stoppages = [finding for finding in findings if finding.kind.stops_verdicts and not needs_banner(finding)]
+    problem, advice = (stoppages[0].cause, stoppages[0].action) if stoppages else ("", "")
+    if n_starting:
+        problem = f"No worker is ready yet: {n_starting} {'is' if n_starting == 1 else 'are'} starting."
+        advice = "Wait: the first start on a machine takes a few minutes to compile code."
+    elif not n_workers:
+        problem, advice = ABSENT_ROLES["worker"]
+
     return AvailableRoles(
         n_workers=n_workers,
-        n_starting=0
-        if n_workers
-        else max(n_starting, sum(supervisor.n_workers for supervisor in supervisors) - len(states)),
+        n_starting=n_starting,
         has_head=bool(status.leader),
-        has_gather=not n_overdue,
+        has_gather=all(finding.kind is not FindingKind.NO_GATHER for finding in findings),
+        problem=problem,
+        advice=advice,
     )
 
 
@@ -88,7 +104,7 @@ async def poll_available_roles(reader: EventReader) -> None:
     while True:
         try:
             work = await reader.query_redis(reader.job_queue.execute(read_work))
-            status, n_overdue = work.status, work.n_overdue_summaries
+            status, findings = work.status, list_findings(work)
             supervisors = await reader.query_results(
                 lambda: operations_store.supervisors(camera, now=datetime.now(UTC))
             )
@@ -101,7 +117,7 @@ async def poll_available_roles(reader: EventReader) -> None:
                 status, n_starting=n_starting, n_supervised=n_supervised, now_s=time.monotonic()
             ):
                 supervisors = []
-            reader.set_available_roles(available_roles(status, supervisors, n_starting=n_starting, n_overdue=n_overdue))
+            reader.set_available_roles(available_roles(status, supervisors, n_starting=n_starting, findings=findings))
             visits = await reader.query_redis(reader.job_queue.execute(get_announced, N_ANNOUNCED_VISITS))
             reader.set_announced_visits(make_schedule(visits, queue_now_ms=status.now_ms, now=datetime.now(UTC)))
         except StoreError:

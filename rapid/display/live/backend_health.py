@@ -92,7 +92,7 @@ class BackendMonitor:
         self.record(REDIS_BACKEND, None if health.state else health.redis_error)
 
         reported = {}
-        for finding in filter(_needs_banner, health.findings):
+        for finding in filter(needs_banner, health.findings):
             earlier = self._reported_by_others.get(finding.source)
             since = earlier.since if earlier else datetime.now(UTC) - timedelta(seconds=finding.waited_s)
             reported[finding.source] = BackendHealth(
@@ -108,10 +108,10 @@ class BackendMonitor:
         )
 
 
-def _needs_banner(finding: Finding) -> bool:
+def needs_banner(finding: Finding) -> bool:
     """Return whether every page must show a finding. The others have a headline or a stored alert."""
     is_stoppage = finding.kind is FindingKind.STOPPED or finding.source in set(Store)
-    return is_stoppage or finding.source.startswith(RECEIVER_PREFIX)
+    return is_stoppage or finding.source.startswith((RECEIVER_PREFIX, "publisher"))
 
 
 def _make_backend_health(name: str, reason: str | None) -> BackendHealth:

@@ -349,9 +349,8 @@ class LiveNight:
     @property
     def processing_problem(self) -> str | None:
         """Why the next image would not be processed, or why the newest file was not; otherwise None."""
-        problem_and_advice = self.available_roles.problem_and_advice if self.available_roles is not None else None
-        if problem_and_advice is not None:
-            return " ".join(problem_and_advice)
+        if self.available_roles and self.available_roles.problem:
+            return f"{self.available_roles.problem} {self.available_roles.advice}"
         raw, newest = self._unassigned_raw, self.exposures.get(self.newest or 0)
         if raw is None or (newest and newest.first_seen and newest.first_seen > as_utc(raw.quarantined_at)):
             return None

@@ -11,6 +11,7 @@ import structlog
 
 from rapid.base.runtime.backoff import backoff_delay, wait_for_event
 from rapid.base.runtime.outage import Outage
+from rapid.board.health.self_check import SelfCheck
 from rapid.errors import ConfigurationError, StoreError
 from rapid.gather.settling.settler import Settler
 from rapid.job_queue.models import PROMPT
@@ -49,7 +50,9 @@ class BackgroundSettler:
         settler: Settler,
         gather_jobs: Collection[asyncio.Task[None]],
         announce: Callable[[ExposureSummary], Awaitable[None]],
+        self_check: SelfCheck | None = None,
     ) -> None:
+        self._self_check = self_check or SelfCheck()
         self._settler, self._gather_jobs, self._announce = settler, gather_jobs, announce
         self._settings = ""
         self._unchecked: list[NightKey] = []
@@ -87,7 +90,9 @@ class BackgroundSettler:
 
     def _work(self, *, may_pause: bool) -> bool:
         """Do one slice of the most urgent work, and return whether there was any."""
-        if not self._settler.lead():
+        if self._self_check.fault:  # Another gather can do it.
+            self._settler.release()
+        if self._self_check.fault or not self._settler.lead():
             self._settings = ""
             return False
         if (stage := self._choose_stage()) is None:

@@ -19,6 +19,7 @@ from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.errors import ConfigurationError, RapidError, Retry
 from rapid.gather.settling.repair import repair_summary
 from rapid.gather.settling.summaries import SummaryReviser
+from rapid.gather.verdict import retry_verdict
 from rapid.judging.dependencies import Comparisons, hash_inputs, hash_other_nights, hash_settings
 from rapid.judging.hindsight import Hindsight
 from rapid.judging.verdicts import N_RECENT_REFERENCES, measure_features, revise_verdicts
@@ -46,9 +47,18 @@ Steps = Iterator[Sequence[ExposureSummary]]
 
 
 def store_hindsight(
-    night: NightKey, results: ResultsStore, lease: SettlingLease, *, camera: Camera, requirements: Path | None
+    night: NightKey,
+    results: ResultsStore,
+    lease: SettlingLease,
+    *,
+    camera: Camera,
+    requirements: Path | None,
+    products: ProductsStore | None = None,
 ) -> Steps:
-    """Judge every exposure of a night against all others, and store the verdicts and the grades."""
+    """Judge every exposure of a night against all others, and store the verdicts and the grades.
+
+    With ``products``, a verdict that has failed is first made again.
+    """
     store, limits = DueStore(results.engine), load_requirements(requirements)
     marks = store.begin(Stage(night, is_hindsight=True), lease)
     settings, inputs = hash_settings(camera, requirements), hash_inputs(results, [night])[night]
@@ -57,8 +67,12 @@ def store_hindsight(
 
     summaries = []
     for summary in iter_summaries(results, night.camera, day_obs=night.day_obs, run=night.run):
-        summaries.append(compact_summary(summary))
-        yield ()
+        has_failed = summary.verdict is not None and summary.verdict.has_failed
+        judged = (
+            retry_verdict(summary, results, products, requirements=requirements) if has_failed and products else None
+        )
+        summaries.append(compact_summary(judged or summary))
+        yield [judged] if judged else []
     revised = []
     for revision in revise_verdicts(summaries, results, requirements=requirements):
         revised.append(revision)

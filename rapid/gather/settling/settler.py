@@ -148,7 +148,9 @@ class Settler:
     def _begin(self, stage: Stage) -> Steps:
         night, camera, requirements = stage.night, self.camera, self.requirements
         if stage.is_hindsight:
-            return store_hindsight(night, self._results, self._lease, camera=camera, requirements=requirements)
+            return store_hindsight(
+                night, self._results, self._lease, camera=camera, requirements=requirements, products=self._products
+            )
         return FeatureRenewal(
             night, self._recent_results, self._products, self._lease, camera=camera, requirements=requirements
         ).run()

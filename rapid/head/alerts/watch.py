@@ -15,12 +15,11 @@ import structlog
 from rapid.alerts.exposures import AlertExposure, has_no_results, read_history
 from rapid.alerts.monitor import AlertMonitor
 from rapid.alerts.rules import AlertRule, SystemValue
-from rapid.base.runtime.progress import Progress, Stage, list_reports
+from rapid.base.runtime.progress import Progress, Stage
 from rapid.base.runtime.tasks import run_until_first_ends
 from rapid.base.text.plain_text import one_line
-from rapid.board.health.findings import LASTING_S, FindingKind, list_findings
-from rapid.board.health.reader import REDIS_TIMEOUT_S
-from rapid.board.health.reports import WorkState, read_work
+from rapid.board.health.findings import LASTING_S, FindingKind
+from rapid.board.health.reader import Health, HealthReader
 from rapid.board.health.system_values import measure_findings
 from rapid.board.next_visit.schedule import N_ANNOUNCED_VISITS, make_schedule
 from rapid.board.next_visit.store import get_announced
@@ -105,9 +104,11 @@ class AlertService(LeaderService):
             context.camera.name, settings.rules, self._add_value, telemetry=settings.telemetry, kafka=settings.kafka
         )
         self._arrivals = ArrivalTracker()
-        self._refused_raws = Progress(Stage.JOBS, silence_s=math.inf)
+        self._refused_raws = Progress(Stage.ADMISSION, silence_s=math.inf)
         """New raws that get no job, because their camera's definition no longer holds."""
         self._failures = Progress(Stage.ALERTS, silence_s=MAX_FAILURE_GAP_S)
+        self._evaluations = Progress(Stage.LEADING)
+        """A head that hangs here cannot raise an alert, so the publisher does."""
         self._n_unreadable = 0
         self._arrivals_known_s = 0.0
         self._worker_start_deadline_s = time.monotonic() + settings.worker_start_timeout_s
@@ -122,6 +123,7 @@ class AlertService(LeaderService):
                 async with self._job_queue.feed.follow(
                     lambda event: event.kind is not EventKind.JOB_STARTED
                 ) as follower:
+                    self._evaluations.advance()
                     await self._restore()
                     await run_until_first_ends(
                         self._follow_events(follower),
@@ -138,6 +140,7 @@ class AlertService(LeaderService):
                 await asyncio.sleep(RETRY_DELAY_S)
             finally:
                 self._refused_raws.clear()
+                self._evaluations.clear()
 
     async def _restore(self) -> None:
         now, rules = datetime.now(UTC), self._settings.rules
@@ -280,18 +283,25 @@ class AlertService(LeaderService):
         self._monitor.engine.set_system_value(name, {"": reading})
 
     async def _measure_system(self) -> None:
+        reader = HealthReader(self._job_queue.connection.url, self._job_queue.instrument)
+        try:
+            await self._keep_measuring(reader)
+        finally:
+            await reader.close()
+
+    async def _keep_measuring(self, reader: HealthReader) -> None:
         grace_end_s = time.monotonic() + self._settings.startup_grace_s
         started_ms, can_query_config = await self._job_queue.now_ms(), True
         while True:
-            now, asked_s = datetime.now(UTC), time.monotonic()
-            work = await self._job_queue.execute(read_work)
-            if time.monotonic() - asked_s > REDIS_TIMEOUT_S:
-                # The publisher reports that Redis hangs. Whatever has waited for it needs a moment to go on.
+            self._evaluations.advance()
+            now, health = datetime.now(UTC), await reader.read()
+            if (work := health.state) is None:
+                # The publisher reports that Redis fails. Whatever has waited for it needs a moment to go on.
                 self._arrivals_known_s = time.monotonic() + self._settings.startup_grace_s
-                await asyncio.sleep(RETRY_DELAY_S)
+                await asyncio.sleep(self._settings.measure_interval_s)
                 continue
 
-            is_stopped = self._measure_work(work, now)
+            is_stopped = self._measure_work(health, len(work.status.workers), now)
             if can_query_config:
                 can_query_config = False  # stays False if CONFIG is refused, as by managed Redis services
                 with contextlib.suppress(StoreError):
@@ -311,18 +321,16 @@ class AlertService(LeaderService):
             await self._evaluate()
             await asyncio.sleep(self._settings.measure_interval_s)
 
-    def _measure_work(self, work: WorkState, now: datetime) -> bool:
+    def _measure_work(self, health: Health, n_workers: int, now: datetime) -> bool:
         """Pass the findings to the rules, and return whether new raws may be held up on our side."""
-        findings = list_findings(work, list_reports())
-        for name, readings in measure_findings(findings, now).items():
+        for name, readings in measure_findings(health, now).items():
             if name is not SystemValue.N_SYSTEM_FAULTS:  # The publisher sends that alert, which needs no store.
                 self._monitor.engine.set_system_value(name, readings)
 
-        n_workers = len(work.status.workers)
         if n_workers or time.monotonic() >= self._worker_start_deadline_s:
             self._worker_start_deadline_s = 0.0
             self._set_system_value(SystemValue.N_WORKERS, n_workers)
-        return any(finding.kind in {FindingKind.SHARED_STORE, FindingKind.STOPPED} for finding in findings)
+        return any(finding.kind in {FindingKind.SHARED_STORE, FindingKind.STOPPED} for finding in health.findings)
 
     async def _measure_arrivals(self, now: datetime, *, queue_now_ms: int, started_ms: int) -> None:
         engine = self._monitor.engine

@@ -14,14 +14,14 @@ from rapid.head.services.lost_results import LostResultRestorer
 from rapid.head.services.notifications import ForwardedNotifications
 from rapid.head.services.protocol import LeaderService
 from rapid.head.services.returned_raws import ReturnedRawsService
-from rapid.head.services.waiting_work import WaitingWorkService
+from rapid.head.services.waiting_nights import WaitingNightsService
 
 SERVICES: tuple[type[LeaderService], ...] = (
     ControlBackupService,  # first, so that the operators' settings are restored before the other services start
     RequestServer,
     QueueTimers,
     AlertService,
-    WaitingWorkService,
+    WaitingNightsService,
     FailureRecorder,
     ClusterOrderRunner,
     LostResultRestorer,

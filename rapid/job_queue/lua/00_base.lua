@@ -18,6 +18,7 @@
 --   settled  a detector for which the gather no longer waits, with or without a result
 --   trimmed  a batch that no longer has the entries of its ended jobs; see 17_trimming.lua
 --   parked   an idle worker that is blocked, waiting for a job
+--   resting  a worker that takes no job, because it has failed where others succeed; see 18_rests.lua
 --   timer    member of the sorted set of timers: a letter and the id of its object:
 --            L job lease ends, R job is retried, H reservation of a batch's jobs for their preferred workers ends,
 --            G gather lease ends, X batch leaves the backlog, B batch is deleted, W worker's heartbeat is overdue,
@@ -41,6 +42,7 @@ local MIN_LEASE_MS = 1500 -- minimum lease in real time on a fast clock, because
 local EXPIRED_CODE = 'expired' -- in place of the reason of a superseded detector whose job has left the backlog
 local BUILD_POOL = 'build' -- the pool of jobs that combine exposures into calibs
 local SCORES_PER_NIGHT = 200000 -- two scores for each of a night's 100,000 exposure numbers
+local STARTING_MS = 30000 -- three times the interval between the reports of a starting worker
 local MAX_MISSED_LEASES = 3 -- a worker without a heartbeat for this many lease periods is removed
 
 -- A server that is out of memory refuses functions without these flags. Those that finish, delete or read something must

@@ -95,10 +95,24 @@ local function add_dead_letter(c, letter, batch, detector, error_json, attempts,
   count(c, 'dead_letters')
 end
 
--- Put a job without a result back into its queue, or, after its last attempt, into the dead letters. how is one of:
--- 'free' (the attempt is not counted), 'counted', 'last' (no further attempt can help), or 'away' (its raw or another
--- input is unavailable, so it is retried with backoff until it is too old for the backlog).
-local function requeue_or_fail(c, batch, detector, how, error_json, delayed)
+-- Queue a job again. One that has failed avoids those workers. But an outage that several have met is probably
+-- everybody's, so every second attempt is then placed as usual, and the work resumes where the calibs are.
+local function requeue(c, batch, detector, pool, score, grace_ms)
+  local failures = read_failures(c, batch, detector)
+  local is_common_outage = failures and #failures.by > 1 and failures.by[1].is_retried
+  if failures and not (is_common_outage and failures.n % 2 == 0) then
+    redis.call('ZADD', handover_key(c, pool), score, make_job_id(batch, detector))
+  else
+    distribute_jobs(c, batch, {detector}, pool, score, grace_ms)
+  end
+  c.touched = pool
+end
+
+-- Put a job without a result back into a queue, or, after its last attempt, into the dead letters. how is one of:
+-- 'free' (the attempt is not counted), 'counted', 'last' (no further attempt of this worker can help), or 'away' (its raw
+-- or another input is unavailable, so it is retried with backoff until it is too old for the backlog). Whatever the
+-- failure, a second worker tries the job at once. id is that of the job's worker.
+local function requeue_or_fail(c, batch, detector, id, how, error_json, delayed)
   local P, job = c.P, make_job_id(batch, detector)
   local f = redis.call('HMGET', P .. 'batch:' .. batch, 'max_attempts', 'pool', 'forced', 'order', 'grace_ms', 'backoff_ms', 'spec')
   if not f[1] then
@@ -116,8 +130,12 @@ local function requeue_or_fail(c, batch, detector, how, error_json, delayed)
     end
     f[3] = '1'
   end
+  if how ~= 'free' and needs_second_worker(c, f[2], record_failure(c, batch, detector, id, error_json)) then
+    how, delayed = 'free', false
+  end
   if how == 'last' or (how == 'counted' and attempts >= tonumber(f[1])) then
     local error_fields = cjson.decode(error_json)
+    forget_failures(c, batch, detector)
     add_dead_letter(c, job, batch, detector, error_json, attempts, redis.call('HGET', P .. 'raws:' .. batch, detector), f[7])
     settle(c, batch, detector, 'failed', tostring(error_fields.message or error_fields.code or 'failed'))
     emit(c, 'job_failed', batch, detector, error_json)
@@ -135,8 +153,7 @@ local function requeue_or_fail(c, batch, detector, how, error_json, delayed)
   if delayed and tonumber(f[6]) > 0 then
     set_timer(c, 'R' .. job, c.now + f[6] * attempts * attempts)
   else
-    distribute_jobs(c, batch, {detector}, f[2], make_score(f[3], f[4]), 0)
-    c.touched = f[2]
+    requeue(c, batch, detector, f[2], make_score(f[3], f[4]), 0)
   end
   return 'queued'
 end

@@ -4,57 +4,6 @@ local function encode_error(code, message, worker)
   return cjson.encode({code = code, message = message, worker = worker})
 end
 
--- Register a worker that processes only certain (pinned) detectors. Each detector has a list of its workers: ',w1,w2,'.
--- When the last of them is removed, the detector's jobs go back to the common queue.
-local function pin(c, worker)
-  for _, pool in ipairs(worker.pools) do
-    for _, detector in ipairs(worker.pinned or {}) do
-      local pins = redis.call('HGET', c.P .. 'pins:' .. pool, detector) or ','
-      if not string.find(pins, ',' .. worker.id .. ',', 1, true) then
-        redis.call('HSET', c.P .. 'pins:' .. pool, detector, pins .. worker.id .. ',')
-      end
-    end
-    c.pools[pool] = nil
-    if worker.pinned then
-      -- Move the jobs that are already queued for its detectors to the queues of pinned detectors.
-      for _, from in ipairs({'queue:', 'held:'}) do
-        local entries = redis.call('ZRANGE', c.P .. from .. pool, 0, -1, 'WITHSCORES')
-        for i = 1, #entries, 2 do
-          local _, detector = split_job(entries[i])
-          if pinned_to(c, pool, detector) then
-            unqueue(c, entries[i], pool, detector)
-            redis.call('ZADD', c.P .. 'pinned:' .. pool .. ':' .. detector, entries[i + 1], entries[i])
-          end
-        end
-      end
-    end
-  end
-end
-
-local function unpin(c, worker)
-  for _, pool in ipairs(worker.pools) do
-    for _, detector in ipairs(worker.pinned or {}) do
-      local pins = redis.call('HGET', c.P .. 'pins:' .. pool, detector) or ','
-      local from, to = string.find(pins, ',' .. worker.id .. ',', 1, true)
-      if from then
-        pins = string.sub(pins, 1, from) .. string.sub(pins, to + 1)
-      end
-      if pins == ',' then
-        redis.call('HDEL', c.P .. 'pins:' .. pool, detector)
-        local key = c.P .. 'pinned:' .. pool .. ':' .. detector
-        local entries = redis.call('ZRANGE', key, 0, -1, 'WITHSCORES')
-        for i = 1, #entries, 2 do
-          redis.call('ZADD', c.P .. 'queue:' .. pool, entries[i + 1], entries[i])
-        end
-        redis.call('DEL', key)
-      else
-        redis.call('HSET', c.P .. 'pins:' .. pool, detector, pins)
-      end
-    end
-    c.pools[pool] = nil
-  end
-end
-
 -- Whether the message with a lease is still in the worker's wake list, so that the worker never received it.
 local function is_undelivered(c, id, token)
   local last = redis.call('LINDEX', c.P .. 'wake:' .. id, -1)
@@ -73,13 +22,7 @@ local function revoke_lease(c, id, job, how, state, error_json)
   end
   redis.call('DEL', c.P .. 'wake:' .. id)
   end_lease(c, batch, detector, token, id, class, state)
-  return requeue_or_fail(c, batch, detector, how, error_json, false)
-end
-
-local function serve(c, worker)
-  for _, pool in ipairs(worker.pools) do
-    serve_common_queue(c, pool)
-  end
+  return requeue_or_fail(c, batch, detector, id, how, error_json, false)
 end
 
 local function remove_worker(c, id, how, code, message)
@@ -95,15 +38,7 @@ local function remove_worker(c, id, how, code, message)
     revoke_lease(c, id, job, how, how == 'free' and 'released' or 'expired', encode_error(code, message, id))
   end
   for _, pool in ipairs(worker.pools) do
-    local own = P .. 'own:' .. pool .. ':' .. id
-    local entries = redis.call('ZRANGE', own, 0, -1, 'WITHSCORES')
-    for i = 1, #entries, 2 do
-      redis.call('HDEL', P .. 'owners:' .. pool, entries[i])
-      if redis.call('ZREM', P .. 'held:' .. pool, entries[i]) == 1 then
-        redis.call('ZADD', P .. 'queue:' .. pool, entries[i + 1], entries[i])
-      end
-    end
-    redis.call('DEL', own)
+    release_own_jobs(c, id, pool)
     redis.call('ZREM', P .. 'stealable:' .. pool, id)
     redis.call('ZREM', P .. 'preempting:' .. pool, id)
   end
@@ -146,15 +81,18 @@ end
 -- real time (ms), and the jobs it has lost.
 register_freeing('rapid_v1_heartbeat', function(keys, args)
   local c, id = context(keys), args[1]
-  local f = redis.call('HMGET', c.P .. 'worker:' .. id, 'lease_ms', 'preempt')
+  local f = redis.call('HMGET', c.P .. 'worker:' .. id, 'lease_ms', 'preempt', 'rest_until')
   record_heartbeat(c, id)
   local answer = {(f[2] and f[2] ~= '') and 1 or 0, c.mode, f[1] and real_lease_ms(c, f[1]) or 0}
   for i = 2, #args, 2 do
     -- Renew only the jobs that the worker names: the lease of a job whose message it never received must expire.
     local batch, detector = split_job(args[i])
-    local token, holder, _, _, state = read_detector_lease(c, batch, detector)
+    local token, holder, _, since, state = read_detector_lease(c, batch, detector)
     if f[1] and state == 'held' and holder == id and token == args[i + 1] then
       redis.call('ZADD', c.P .. 'timers', c.now + lease_time(c, f[1]), 'L' .. args[i])
+      if i == 2 and not f[3] then
+        check_pace(c, id, batch, c.now - since) -- so that its other jobs do not wait for one that hangs
+      end
     else
       answer[#answer + 1] = args[i]
     end
@@ -183,6 +121,12 @@ local function next_jobs(c, worker, limit)
   return worker and limit > 0 and (encode_held_jobs(c, worker) or lease_next_jobs(c, worker, limit)) or ''
 end
 
+-- The running mean of the time for a job of a pipeline predicts when an exposure will be done.
+local function update_mean_duration(c, pipeline, duration_ms)
+  local mean_ms = tonumber(redis.call('HGET', c.P .. 'costs', pipeline) or '') or duration_ms
+  redis.call('HSET', c.P .. 'costs', pipeline, string.format('%.3f', mean_ms + NEWEST_JOB_WEIGHT * (duration_ms - mean_ms)))
+end
+
 -- Record the results of jobs of one batch. results has lists of detectors, tokens and metrics, and held_ms, the time for
 -- which the jobs were leased together. Returns the worker.
 local function finish(c, batch, results, id, class, stays_busy)
@@ -205,10 +149,24 @@ local function finish(c, batch, results, id, class, stays_busy)
     call_many('HDEL', P .. 'reasons:' .. batch, detectors)
   end
   count(c, 'finished', #detectors)
-  -- Running mean of the time for a job of this pipeline, used to predict when an exposure will be done.
-  local pipeline, each_ms = string.match(batch, '([^.]*)$'), results.held_ms / #detectors
-  local mean_ms = tonumber(redis.call('HGET', P .. 'costs', pipeline) or '') or each_ms
-  redis.call('HSET', P .. 'costs', pipeline, string.format('%.3f', mean_ms + NEWEST_JOB_WEIGHT * (each_ms - mean_ms)))
+
+  local each_ms = results.held_ms / #detectors
+  local is_slow = check_pace(c, id, batch, each_ms)
+  if not is_slow then
+    update_mean_duration(c, find_pipeline(batch), each_ms)
+  end
+  if worker then
+    worker.rest_until = redis.call('HGET', P .. 'worker:' .. id, 'rest_until') or nil -- It may just have stepped back.
+    record_success(c, worker, batch, detectors, each_ms, is_slow)
+    for _, pool in ipairs(worker.pools) do
+      set_mark(c, '_since:' .. pool) -- The jobs of its other pools only wait for their turn.
+    end
+  end
+  for _, detector in ipairs(detectors) do
+    if redis.call('HEXISTS', P .. 'attempts:' .. batch, 'failed:' .. detector) == 1 then
+      blame_earlier_workers(c, batch, detector, id)
+    end
+  end
   reschedule_after_result(c, batch)
   return worker
 end
@@ -276,11 +234,12 @@ register_freeing('rapid_v1_fail', function(keys, args)
   end_lease(c, batch, detector, args[2], id, class, 'failed')
   count(c, 'failed')
   if args[4] == 'ignore' then
+    forget_failures(c, batch, detector)
     settle(c, batch, detector, 'excluded', tostring(cjson.decode(args[3]).message or 'nothing to do'))
     reschedule_after_result(c, batch)
     return 'settled'
   end
-  local outcome = requeue_or_fail(c, batch, detector, RETRIES[args[4]] or 'counted', args[3], true)
+  local outcome = requeue_or_fail(c, batch, detector, id, RETRIES[args[4]] or 'counted', args[3], true)
   if c.touched then
     serve_common_queue(c, c.touched)
   end
@@ -301,7 +260,7 @@ register_freeing('rapid_v1_release', function(keys, args)
   local worker = end_lease(c, batch, detector, args[2], id, class, 'released')
   count(c, 'released')
   local error_json = encode_error('released', args[4], id)
-  local outcome = requeue_or_fail(c, batch, detector, args[3] == '1' and 'counted' or 'free', error_json, false)
+  local outcome = requeue_or_fail(c, batch, detector, id, args[3] == '1' and 'counted' or 'free', error_json, false)
   local message = next_jobs(c, worker, tonumber(args[5]))
   if c.touched then
     serve_common_queue(c, c.touched)

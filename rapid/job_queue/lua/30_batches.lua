@@ -13,6 +13,7 @@ local function queue_raws(c, batch, detectors, pool, score, grace_ms, score_of_d
   if #detectors == 0 then
     return 0, 0
   end
+  note_new_jobs(c, pool)
   reset_backlog_expiry(c, batch)
   local started = distribute_jobs(c, batch, detectors, pool, score, grace_ms, score_of_detector)
   started = started + serve_common_queue(c, pool)
@@ -137,6 +138,7 @@ redis.register_function('rapid_v1_post', function(keys, args)
   local options = cjson.decode(args[4])
   local created = redis.call('EXISTS', key) == 0
   if created then
+    note_new_jobs(c, options.pool) -- before the earlier jobs become backlog
     local order = options.order
     if options.forced == 0 and order >= newest_order(c, options.pool) then
       redis.call('HSET', P .. 'control', 'newest:' .. options.pool,

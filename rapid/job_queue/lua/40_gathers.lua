@@ -34,7 +34,8 @@ local function gather_held(c, batch, token)
   return f[1] == token and f[2] == '1'
 end
 
--- renew_gather: ARGV batch, token, lease_ms in real time, as claim_gather returned it
+-- renew_gather: ARGV batch, token, lease_ms in real time, as claim_gather returned it, and optionally the time that the
+-- summary may take (ms)
 register_freeing('rapid_v1_renew_gather', function(keys, args)
   local c = context(keys)
   if not gather_held(c, args[1], args[2]) then
@@ -42,6 +43,9 @@ register_freeing('rapid_v1_renew_gather', function(keys, args)
     return refused('lease_lost', 'gather of ' .. args[1])
   end
   redis.call('ZADD', c.P .. 'timers', c.now + args[3] * c.rate, 'G' .. args[1])
+  if args[4] then
+    redis.call('HSET', c.P .. 'batch:' .. args[1], 'allowed_ms', args[4])
+  end
   return 1
 end)
 
@@ -76,7 +80,8 @@ register_freeing('rapid_v1_complete_gather', function(keys, args)
   redis.call('HSET', key, 'gathering', 0, 'gather_done', args[2], 'gathered_n', redis.call('HGET', key, 'gather_n'),
     'gathered_open', redis.call('HGET', key, 'gather_open') or 0, 'gather_failures', 0, 'gather_away', 0,
     'gathered_reasons', redis.call('HGET', key, 'gather_reasons') or '', 'awaits_raws', args[4] or 0)
-  redis.call('HDEL', key, 'regather_at')
+  redis.call('HDEL', key, 'regather_at', 'due_since', 'allowed_ms')
+  note_summary(c)
   local version = redis.call('HINCRBY', key, 'version', 1)
   count(c, 'gathers')
   emit(c, 'summary_ready', batch, nil, args[3])
@@ -91,7 +96,8 @@ end)
 local function return_gather(c, batch, error_json, wait_ms, max_failures)
   local key = c.P .. 'batch:' .. batch
   clear_timer(c, 'G' .. batch)
-  redis.call('HSET', key, 'gathering', 0)
+  redis.call('HSET', key, 'gathering', 0, 'allowed_ms', 0)
+  note_failed_summary(c)
   if max_failures == 0 then
     local n = redis.call('HINCRBY', key, 'gather_away', 1)
     gather_at(c, batch, c.now + math.min(INITIAL_BACKOFF_MS * 2 ^ math.min(n - 1, 10), MAX_BACKOFF_MS))
@@ -100,6 +106,7 @@ local function return_gather(c, batch, error_json, wait_ms, max_failures)
   local failures = redis.call('HINCRBY', key, 'gather_failures', 1)
   count(c, 'gathers_failed')
   if failures >= max_failures then
+    redis.call('HDEL', key, 'due_since')
     add_dead_letter(c, batch .. '.gather', batch, '', error_json, failures, '', redis.call('HGET', key, 'spec'))
     return 'dead'
   end

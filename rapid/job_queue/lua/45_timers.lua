@@ -1,4 +1,4 @@
--- Timers and claims. See 00_base.lua for the terms, and for the letter of each kind of timer.
+-- Timers, and the claims of gathers. See 00_base.lua for the terms, and for the letter of each kind of timer.
 
 local on_timer = {
   L = function(c, job)
@@ -16,8 +16,7 @@ local on_timer = {
     local batch, detector = split_job(job)
     local f = redis.call('HMGET', c.P .. 'batch:' .. batch, 'pool', 'forced', 'order', 'grace_ms')
     if f[1] then
-      distribute_jobs(c, batch, {detector}, f[1], make_score(f[2], f[3]), tonumber(f[4]))
-      c.touched = f[1]
+      requeue(c, batch, detector, f[1], make_score(f[2], f[3]), tonumber(f[4]))
     end
   end,
   H = function(c, batch)
@@ -140,6 +139,7 @@ local function compensate_clock_step(c)
     end)
   end
   count(c, 'clock_steps')
+  set_mark(c, '_stepped_ms')
   redis.call('HSET', c.P .. 'counters', '_moved_ms', string.format('%.0f', moved + gap))
   wake(c, 'gather_wake')
   return moved + gap
@@ -200,6 +200,7 @@ register_freeing('rapid_v1_claim_gather', function(keys, args)
   local token = next_tokens(c, 1)[1]
   set_timer(c, 'G' .. best, c.now + lease_time(c, args[2]))
   local key = P .. 'batch:' .. best
+  redis.call('HSETNX', key, 'due_since', string.format('%.0f', c.server_ms - (c.now - best_due) / c.rate))
   if redis.call('HGET', key, 'version') ~= '0' then
     local overdue = list_deferred_without_raws(c, best)
     call_many('HDEL', P .. 'reasons:' .. best, overdue)
@@ -217,48 +218,3 @@ register_freeing('rapid_v1_claim_gather', function(keys, args)
   end
   return {0, token, reason, best_due, state, real_lease_ms(c, args[2])}
 end)
-
--- claim: ARGV worker, id of its process (boot), pools, pinned detectors, host, lease_ms, maximum number of jobs. A worker
--- that claims either has no job, or did not receive the last reply and gets the same jobs again. Another process id means
--- that the worker was restarted. Returns a message with jobs, or the time to wait for one before the next claim (ms).
-register_freeing('rapid_v1_claim', function(keys, args)
-  local c, id = context(keys), args[1]
-  local P, key = c.P, keys[1] .. 'worker:' .. args[1]
-  local was = redis.call('HMGET', key, 'boot', 'pools', 'pinned')
-  local joins = not was[1] or not redis.call('ZSCORE', P .. 'workers', id)
-  if was[1] and (was[1] ~= args[2] or was[2] ~= args[3] or was[3] ~= args[4]) then
-    remove_worker(c, id, was[1] == args[2] and 'free' or 'counted', 'worker_restarted', 'worker ' .. id .. ' started anew')
-    joins = true
-  end
-  redis.call('HSET', key, 'boot', args[2], 'pools', args[3], 'pinned', args[4], 'host', args[5], 'lease_ms', args[6],
-    'limit', args[7], 'seen_ms', c.now)
-  redis.call('ZADD', P .. 'workers', c.now, id)
-  local worker = read_worker(c, id)
-  if joins then
-    set_timer(c, 'W' .. id, c.now + MAX_MISSED_LEASES * lease_time(c, args[6]))
-    pin(c, worker)
-    emit(c, 'worker_joined', nil, nil, cjson.encode({worker = id, host = args[5]}))
-  end
-  redis.call('DEL', P .. 'wake:' .. id)
-  local limit = tonumber(args[7])
-  local message = encode_held_jobs(c, worker) or lease_next_jobs(c, worker, limit)
-  if not message then
-    -- No job: run the due timers, in case no other process does. Unpark the worker first, so that they assign it no job.
-    unpark(c, worker)
-    redis.call('HSET', key, 'state', 'idle', 'jobs', '')
-    run_timers(c)
-    message = lease_next_jobs(c, worker, limit)
-  end
-  if message then
-    unpark(c, worker)
-    return message
-  end
-  redis.call('HSET', key, 'state', 'parked')
-  if not worker.pinned then
-    for _, pool in ipairs(worker.pools) do
-      redis.call('ZADD', P .. 'parked:' .. pool, 'NX', c.now, id)
-    end
-  end
-  return math.max(math.floor(real_lease_ms(c, args[6]) / 2), 1) -- its next claim by then counts as its heartbeat
-end)
-

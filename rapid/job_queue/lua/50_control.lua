@@ -34,6 +34,7 @@ end)
 
 local function serve_all(c)
   for _, pool in ipairs(redis.call('SMEMBERS', c.P .. 'pools')) do
+    set_mark(c, '_since:' .. pool) -- The backlog may not have counted as waiting.
     serve_common_queue(c, pool)
   end
 end
@@ -142,6 +143,7 @@ redis.register_function('rapid_v1_retry_dead', function(keys, args)
   redis.call('HSET', P .. 'attempts:' .. batch, detector, 0)
   redis.call('HDEL', P .. 'reasons:' .. batch, detector)
   redis.call('SADD', P .. 'unsettled:' .. batch, detector)
+  note_new_jobs(c, b[1])
   reset_backlog_expiry(c, batch)
   distribute_jobs(c, batch, {detector}, b[1], make_score(b[2], b[3]), 0)
   serve_common_queue(c, b[1])
@@ -175,19 +177,7 @@ register_reading('rapid_v1_status', function(keys)
   local c = context(keys)
   local P, queues, workers, counters = c.P, {}, {}, {}
   for _, pool in ipairs(redis.call('SMEMBERS', P .. 'pools')) do
-    local names, current, total, oldest = {'queue:' .. pool, 'held:' .. pool}, 0, 0, nil
-    local flat = redis.call('HKEYS', P .. 'pins:' .. pool)
-    for _, detector in ipairs(flat) do
-      names[#names + 1] = 'pinned:' .. pool .. ':' .. detector
-    end
-    for _, name in ipairs(names) do
-      total = total + redis.call('ZCARD', P .. name)
-      current = current + redis.call('ZCOUNT', P .. name, min_current_score(c, pool), '+inf')
-      local last = redis.call('ZRANGE', P .. name, 0, 0, 'WITHSCORES')
-      if last[2] and (not oldest or tonumber(last[2]) < oldest) then
-        oldest = tonumber(last[2])
-      end
-    end
+    local current, total, oldest = count_queued_jobs(c, pool)
     queues[#queues + 1] = {pool = pool, current = current, backlog = total - current,
       oldest = oldest and math.floor(oldest / 2)}
   end

@@ -6,7 +6,7 @@ register_freeing('rapid_v1_restart_workers', function(keys, args)
   local P = c.P
   for _, id in ipairs(redis.call('ZRANGE', P .. 'workers', 0, -1)) do
     local pools = redis.call('HGET', P .. 'worker:' .. id, 'pools')
-    local serves = pools and (args[1] == '' or string.find(',' .. pools .. ',', ',' .. args[1] .. ',', 1, true))
+    local serves = pools and (args[1] == '' or has_item(pools, args[1]))
     if serves and (not args[2] or args[2] == id) then
       redis.call('DEL', P .. 'restart:' .. id)
       redis.call('LPUSH', P .. 'restart:' .. id, '1')

@@ -1,7 +1,5 @@
 -- Statistics of workers, for the display and the command line ------------------------------
 
-local STARTING_MS = 30000 -- three times the interval between a worker's reports
-
 -- tell_worker: ARGV worker, resident memory of it and its payload processes [MB], its pools.
 -- Returns whether the worker is registered. An unregistered one is still starting, and is listed as such for users.
 register_freeing('rapid_v1_tell_worker', function(keys, args)

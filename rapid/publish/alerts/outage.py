@@ -76,7 +76,7 @@ class OutageAlerts:
 
     async def _evaluate(self) -> None:
         health, now = await self._reader.read(), datetime.now(UTC)
-        for name, readings in measure_findings(health.findings, now).items():
+        for name, readings in measure_findings(health, now).items():
             self._engine.set_system_value(name, readings)
 
         conditions = self._engine.decide(now)

@@ -7,7 +7,7 @@ the outbox stands for one alert. Its notifications are looked up at each attempt
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
-from datetime import UTC, datetime, timedelta
+from datetime import datetime
 from functools import partial
 
 import structlog
@@ -35,9 +35,6 @@ from rapid.stores.alerts.models import Alert, Severity
 from rapid.stores.alerts.store import AlertStore
 
 log = structlog.get_logger()
-
-DROPPED_NOTICE_DURATION = timedelta(hours=12)
-"""Time for which a dropped message needs attention, unless the receiver accepts a later one."""
 
 
 @dataclass(frozen=True)
@@ -140,21 +137,10 @@ class AlertSender(StoredMessageSender):
         """The current state of the receiver."""
         status = self.outbox.status
         notes = [f"the last picture was left out: {self._picture_error}"] if self._picture_error else []
-        changes: dict[str, object] = {"n_behind": status.n_waiting, "notes": notes}
+        changes: dict[str, object] = {"n_behind": status.n_waiting, "notes": notes, "title": self.title}
         if refusals := self._refusals.copy():
-            changes |= {"is_up": False, "error": _describe_refusals(refusals)}
+            changes |= {"is_up": False} | dict.fromkeys(("error", "unserved_reason"), _describe_refusals(refusals))
         return status.model_copy(update=changes)
-
-    @property
-    def failure(self) -> str | None:
-        """Why alerts do not reach the receiver; None if they do, as far as is known."""
-        status = self.status
-        if not status.is_up and status.n_waiting:
-            return status.error or "no response"
-        dropped = max(status.dead, key=lambda message: message.at, default=None)
-        if dropped and dropped.at > max(filter(None, (status.last_sent, datetime.now(UTC) - DROPPED_NOTICE_DURATION))):
-            return f"it has refused {dropped.key}: {dropped.error}"
-        return None
 
     # The interface of a destination of the outbox; these methods run in threads
 

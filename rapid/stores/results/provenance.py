@@ -104,3 +104,11 @@ def _group_detectors(
 
 def _format_ranges_by_value(detectors_by_value: Mapping[str, list[int]]) -> dict[str, str]:
     return {value: format_detector_ranges(detectors) for value, detectors in detectors_by_value.items()}
+
+
+def describe_mixture(provenance: SummaryProvenance) -> str:
+    """Return a sentence if the detectors of one software version were processed differently; otherwise empty."""
+    if len(provenance.config_hashes) < 2 or len(provenance.results) > 1:
+        return ""
+    groups = "; ".join(provenance.config_hashes.values())
+    return f"It mixes different settings or payloads, which processed these groups of detectors: {groups}."

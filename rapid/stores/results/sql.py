@@ -32,6 +32,9 @@ DAMAGE_STATES = ("XX001", "XX002")
 IDLE_TRANSACTION_TIMEOUT_S = 30
 """Time after which PostgreSQL ends an idle transaction, so that a frozen role cannot hold its locks for hours."""
 
+LOCK_TIMEOUT_S = IDLE_TRANSACTION_TIMEOUT_S + 10
+"""Time after which a wait for a lock is an error of the database. That of a frozen role is released sooner."""
+
 
 def to_naive_utc(moment: datetime | None) -> datetime | None:
     """Return a moment as UTC without time zone, as in the tables."""
@@ -212,7 +215,8 @@ class SqlStore:
             if self.engine.dialect.name == "postgresql":
                 # Set for this transaction only, because PgBouncer shares the session with other clients afterwards.
                 connection.exec_driver_sql(
-                    f"SET LOCAL idle_in_transaction_session_timeout = '{IDLE_TRANSACTION_TIMEOUT_S}s'; {SERVER_KEEPALIVES}"
+                    f"SET LOCAL idle_in_transaction_session_timeout = '{IDLE_TRANSACTION_TIMEOUT_S}s'; "
+                    f"SET LOCAL lock_timeout = '{LOCK_TIMEOUT_S}s'; {SERVER_KEEPALIVES}"
                 )
             yield connection
 

@@ -90,7 +90,9 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
         if file:
             ping_folder(Path(file).parent, writes=writes)
         with self._begin() as connection:
-            connection.exec_driver_sql("BEGIN IMMEDIATE" if file and writes else "SELECT 1")
+            # These are the locks that a write needs, and they keep no other writer of PostgreSQL waiting.
+            lock = "BEGIN IMMEDIATE" if file else "LOCK TABLE detector_result, exposure_summary IN ROW EXCLUSIVE MODE"
+            connection.exec_driver_sql(lock if writes else "SELECT 1")
 
     def put_summary(self, summary: ExposureSummary) -> None:
         """Write one version of a summary and make it the newest if no later version exists.

@@ -82,9 +82,8 @@ alerts:
     severity: warning
     summary: There are failed jobs.
     what_to_do: Run rapid jobs failed and rapid jobs show JOB, then retry or discard them.
-  # A series begins at its first value, which `increase` would not count.
   - name: RapidQuarantine
-    expression: "sum((rapid_raws_quarantined_total unless rapid_raws_quarantined_total offset 10m) or increase(rapid_raws_quarantined_total[10m])) > 10"
+    expression: "sum(increase(rapid_raws_quarantined_total[10m])) > 10"
     for: 0m
     severity: warning
     summary: Many raws cannot be read.
@@ -95,6 +94,12 @@ alerts:
     severity: warning
     summary: Many jobs of a pipeline fail.
     what_to_do: Run rapid jobs failed. Check whether there was an update.
+  - name: RapidOddProcess
+    expression: max by (process, host) (rapid_odd_process) > 0
+    for: 1m
+    severity: warning
+    summary: A process fails where others succeed, or has other definitions than the head.
+    what_to_do: Run rapid status, which gives its error. Others do its work meanwhile.
   - name: RapidWorkerSilent
     expression: max by (worker) (rapid_worker_heartbeat_age_seconds) > 60
     for: 2m

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Mapping
 
+from rapid.board.health.findings import Finding, FindingKind
 from rapid.board.publishing.status import PublishStatus
 from rapid.definitions.camera.models import Camera
 from rapid.display.api.cluster.models import (
@@ -24,6 +25,7 @@ from rapid.stores.results.orders.models import ClusterOrder, SupervisorRecord
 _CONDITIONS_BY_URGENCY = (
     WorkerCondition.MISSING,
     WorkerCondition.RESTARTING,
+    WorkerCondition.RESTING,
     WorkerCondition.BUSY,
     WorkerCondition.QUEUED,
     WorkerCondition.FREE,
@@ -42,6 +44,7 @@ def make_cluster_view(
     orders: list[ClusterOrder],
     n_browsers: int,
     publish_status: PublishStatus | None = None,
+    findings: Iterable[Finding] = (),
 ) -> ClusterView:
     """Return the current state of the cluster. ``orders`` are the recent operator commands, such as worker restarts."""
     workers = [
@@ -55,6 +58,7 @@ def make_cluster_view(
         mode=status.mode.value,
         n_dead_letters=status.dead_letters,
         viewers=n_browsers,
+        odd_processes=[finding.text for finding in findings if finding.kind is FindingKind.ODD_PROCESS],
         workers=workers,
         detectors=_make_detector_states(workers, camera),
         queues=[
@@ -81,6 +85,8 @@ def get_worker_condition(worker: WorkerState, worker_stats: WorkerStats) -> Work
     """Return the condition of a worker as the Cluster page shows it."""
     if worker.state == "silent":  # Its heartbeats have stopped.
         return WorkerCondition.MISSING
+    if worker.state == "resting":
+        return WorkerCondition.RESTING
     if worker_stats.is_restarting:
         return WorkerCondition.RESTARTING
     if worker.jobs:

@@ -23,6 +23,9 @@ class WorkerCondition(StrEnum):
     RESTARTING = "restarting"
     """Asked to restart its child process that runs the science code, which has not happened yet."""
 
+    RESTING = "resting"
+    """It takes no job, because it has failed where others succeed, or is much slower."""
+
     MISSING = "missing"
     """The worker sends no heartbeats. For a detector: all workers are pinned to other detectors."""
 
@@ -120,6 +123,7 @@ class ClusterView(NoExtraFieldsModel):
     gathers_running: int = Field(description="Number of summaries that are being made.")
     n_dead_letters: int = Field(description="Number of jobs that failed on every attempt.")
     viewers: int = Field(description="Number of connections to this display's event stream.")
+    odd_processes: list[str] = Field(description="A message for each process that does not work like the others.")
     workers: list[WorkerView]
     detectors: list[DetectorWorkers] = Field(description="Only detectors with a pinned or active worker.")
     queues: list[QueueView]

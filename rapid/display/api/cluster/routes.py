@@ -13,7 +13,8 @@ from fastapi import APIRouter, Query
 
 from rapid.base.http.access import Author
 from rapid.base.text.plurals import pluralize
-from rapid.board.publishing.store import get_status
+from rapid.board.health.findings import list_findings
+from rapid.board.health.reader import read_work
 from rapid.display.api.cluster.assemble import make_cluster_view
 from rapid.display.api.cluster.latencies import LatencyTracker
 from rapid.display.api.cluster.models import ClusterView
@@ -52,22 +53,22 @@ def cluster_routes(reader: EventReader) -> APIRouter:
         """Return the current state of the cluster."""
         now = datetime.now(UTC)
         await read_new_events()
-        status = await reader.query_redis(reader.job_queue.status())
+        work = await reader.query_redis(reader.job_queue.execute(read_work))
         stats_by_worker = await reader.query_redis(reader.job_queue.execute(read_worker_stats))
         dead_letters = await reader.query_redis(reader.job_queue.dead_letters(MAX_DEAD_LETTERS))
-        publish_status = await reader.query_redis(reader.job_queue.execute(get_status))
         supervisors = await reader.query_results(lambda: store.supervisors(camera.name, now=now))
         orders = await reader.query_results(lambda: store.recent(camera.name, limit=MAX_RECENT_ORDERS))
         return make_cluster_view(
             camera,
-            status,
+            work.status,
             stats_by_worker,
             dead_letters,
             latencies=latency_tracker.compute_statistics(),
             supervisors=supervisors,
             orders=orders,
             n_browsers=reader.broadcaster.n_browsers,
-            publish_status=publish_status,
+            publish_status=work.publishing,
+            findings=list_findings(work),
         )
 
     @router.get("/api/cluster/orders", summary="Orders, newest first")

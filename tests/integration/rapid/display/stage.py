@@ -148,7 +148,10 @@ class Stage:
         """Fail a detector's newest job with a permanent error."""
         job = self.take(detector)
         error = {"code": "payload_failed", "message": message, "retry": "never", "traceback": "Traceback\n  line 7"}
-        self.board.fail(job, error)
+        if self.board.fail(job, error) == "queued":  # It is final only once another worker has seen it.
+            second = WorkerSpec(worker_id="second", pinned=frozenset({detector}), host="there")
+            self.board.fail(self.board.claim(second, timeout_s=TIMEOUT_S), error)
+            self.board.leave(second.worker_id)
 
     def gather(self, *, with_mosaic: bool = True) -> ExposureSummary:
         """Make the summary that is due."""

@@ -27,6 +27,7 @@ class Slot:
     """End of the lease, or of the wait before a retry."""
 
     is_delivered: bool = False
+    failed_by: set[str] = field(default_factory=set)
 
 
 @dataclass(frozen=True)
@@ -83,6 +84,7 @@ class Model:
         self.batches: dict[int, Batch] = {}
         self.last_heartbeats: dict[str, float] = {}
         self.parked: set[str] = set()
+        self.silent: set[str] = set()
         self.failed_jobs: set[tuple[int, int]] = set()
         self.mode = "consuming"
         self.newest = (0, 0.0)
@@ -93,13 +95,19 @@ class Model:
     def slots(self, state: str) -> list[tuple[int, int]]:
         return [(b.seq_num, d) for b in self.batches.values() for d, slot in b.slots.items() if slot.state == state]
 
-    def eligible(self) -> list[tuple[int, int]]:
+    def eligible(self, worker: str) -> list[tuple[int, int]]:
         """Return the jobs that a free worker may claim now. In the mode ``waiting``, these are only the current ones."""
-        queued = self.slots("queued")
+        queued = [job_key for job_key in self.slots("queued") if self.may_take(worker, self.slot(job_key))]
         if self.mode != "waiting":
             return queued
         newest = self.newest[0] if self.now < self.newest[1] else 0
         return [job_key for job_key in queued if job_key[0] >= newest]
+
+    def has_fresh_worker(self, slot: Slot) -> bool:
+        return bool(self.last_heartbeats.keys() - self.silent - slot.failed_by)
+
+    def may_take(self, worker: str, slot: Slot) -> bool:
+        return worker not in slot.failed_by or not self.has_fresh_worker(slot)
 
     def slot(self, job_key: tuple[int, int]) -> Slot:
         return self.batches[job_key[0]].slots[job_key[1]]
@@ -146,6 +154,7 @@ class Model:
         slot.until = self.now + LEASE_S
         slot.is_delivered = is_delivered
         self.parked.discard(worker)
+        self.silent.discard(worker)
 
     def finish(self, job_key: tuple[int, int]) -> None:
         self.slot(job_key).state = "finished"
@@ -155,8 +164,12 @@ class Model:
         slot = self.slot(job_key)
         if how == "free":
             slot.attempts -= 1
+        else:
+            slot.failed_by.add(slot.worker)
+            if len(slot.failed_by) == 1 and self.has_fresh_worker(slot):
+                how, retry_after = "handed over", 0
         if how == "last" or (how == "counted" and slot.attempts >= MAX_ATTEMPTS):
-            slot.state = "failed"
+            slot.state, slot.failed_by = "failed", set()
             self.failed_jobs.add(job_key)
             self.record_result(job_key[0])
             return "dead"
@@ -200,6 +213,7 @@ class Model:
             slot = self.slot(job_key)
             if slot.until <= self.now:
                 self.requeue_or_fail(job_key, "counted" if slot.is_delivered else "free")
+                self.silent.add(slot.worker)
         for job_key in self.slots("retry"):
             if self.slot(job_key).until <= self.now:
                 self.slot(job_key).state = "queued"

@@ -389,7 +389,7 @@ def test_a_failed_job_expires_after_ten_days_and_a_new_one_of_the_same_job_has_i
     (letter,) = board.dead_letters()
     board.advance_clock(6 * day_ms)
     board.retry_dead_letter(letter.job_id)
-    board.fail(board.claim(worker("w1")), bad)
+    board.fail(board.claim(worker()), bad)
     board.advance_clock(6 * day_ms)
     board.tick()
     assert [remaining.job_id for remaining in board.dead_letters()] == [letter.job_id]

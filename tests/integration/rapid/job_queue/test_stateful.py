@@ -79,8 +79,8 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
                     batch, _, detector = job_id.rpartition(".")
                     job_key = int(batch.split(".")[1]) % 100_000, int(detector)
                     self.model.take(job_key, state.worker_id, 0, is_delivered=False)
-            if self.model.parked and self.model.mode != "waiting":
-                assert not self.model.slots("queued"), "a job is queued while a worker waits"
+            for name in self.model.parked if self.model.mode != "waiting" else ():
+                assert not self.model.eligible(name), "a job is queued while a worker waits"
 
         # Head
 
@@ -122,6 +122,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
             self.run_timers()
             jobs = self.boards[name].claim_many(worker(name), limit)
             self.model.last_heartbeats[name] = self.model.now
+            self.model.silent.discard(name)
             self.check_assignment(name, jobs, limit)
             if not jobs:
                 self.model.parked.add(name)
@@ -135,10 +136,10 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
                     slot = self.model.slot(locate_job(job))
                     slot.token, slot.is_delivered, slot.until = job.token, True, self.model.now + LEASE_S
             elif not jobs:
-                assert not self.model.eligible(), "a job is queued and was not given"
+                assert not self.model.eligible(name), "a job is queued and was not given"
                 return
             else:
-                newest = max(seq_num for seq_num, _ in self.model.eligible())
+                newest = max(seq_num for seq_num, _ in self.model.eligible(name))
                 assert len(jobs) <= limit
                 for job in jobs:
                     assert job.batch == make_key(newest), "I5: not the newest"
@@ -232,6 +233,7 @@ def make_machine(server: EmbeddedValkey) -> type[RuleBasedStateMachine]:
                 how = "counted" if retry == "later" else "last"
                 wait = self.model.slot(job_key).attempts ** 2
                 assert outcome == self.model.requeue_or_fail(job_key, how, retry_after=wait)
+                self.check_assigned_jobs()
 
         @rule(name=st.sampled_from(WORKERS), counted=st.booleans())
         def release(self, name: str, counted: bool) -> None:

@@ -6,12 +6,14 @@ import pytest
 
 from rapid.base.runtime import progress as progress_module
 from rapid.base.runtime.guard import Guard
-from rapid.base.runtime.progress import Progress, Stage, StageReport
-from rapid.board.health.findings import FindingKind, list_findings
-from rapid.board.health.reports import WorkState
-from rapid.errors import Store, StoreError
-from rapid.head.services.waiting_work import MAX_RETRY_GAP_S, WaitingJobs, WaitingNights
-from rapid.job_queue.models import Event, EventKind, JobQueueStatus, QueueDepth, WorkerMode, WorkerState
+from rapid.base.runtime.progress import Progress, Stage
+from rapid.board.health.findings import FindingKind, WorkState, list_findings
+from rapid.board.health.oddities import find_reason_to_step_back
+from rapid.board.health.reports import LAST_PUBLISHER, ROLLOUT, Check, ProcessReport
+from rapid.errors import Store
+from rapid.head.services.waiting_nights import WaitingNights
+from rapid.job_queue.models import JobQueueStatus, WorkerMode
+from rapid.job_queue.waits import SummaryWait, Waits
 from rapid.stores.results import due as due_module
 
 STATUS = JobQueueStatus(
@@ -24,6 +26,8 @@ STATUS = JobQueueStatus(
     dead_letters=0,
     leader="a",
 )
+NO_WAITS = Waits()
+NO_GATHER = Waits(summaries=SummaryWait(n_items=3, waited_ms=70_000, unclaimed_ms=70_000))
 
 
 @pytest.fixture
@@ -35,7 +39,7 @@ def clock(monkeypatch):
 
 def find(*records: Progress) -> list[tuple[FindingKind, bool]]:
     reports = [report for record in records if (report := record.report())]
-    return [(finding.kind, finding.is_lasting) for finding in list_findings(WorkState(STATUS, reports, 0))]
+    return [(finding.kind, finding.is_lasting) for finding in list_findings(WorkState(STATUS, NO_WAITS), reports)]
 
 
 def test_an_attempt_that_never_ends_is_found_without_any_error(clock):
@@ -58,48 +62,67 @@ def test_failures_count_from_the_first_until_they_end(clock):
     assert find(progress) == []
 
 
-def test_one_cause_is_one_finding_and_a_shared_store_hides_its_consequences():
-    reports = [StageReport(stage, 70, Store.RAWS, "access refused") for stage in (Stage.JOBS, Stage.LISTING)]
-    (finding,) = list_findings(WorkState(STATUS, reports, 0))
-    assert finding.cause == "New raws cannot be found (raws: access refused)."
-
-    reports.append(StageReport(Stage.BACKGROUND, 70, Store.RESULTS, "it is read-only"))
-    (finding,) = list_findings(WorkState(STATUS.model_copy(update={"leader": ""}), reports, 3))
-    assert finding.kind is FindingKind.SHARED_STORE
+def make_process(name: str, *, error: str = "", first_s: float = 70, last_s: float = 0, **fields) -> ProcessReport:
+    checks = {
+        Store.RESULTS: Check(error=error, first_s=first_s, last_s=last_s),
+        Stage.START: Check(first_s=70, last_s=0),
+    }
+    return ProcessReport(process=name, role=name.partition("-")[0], host="node", checks=checks, **fields)
 
 
-def test_a_job_is_stuck_from_a_lasting_outage_until_its_own_end(clock):
-    jobs = WaitingJobs()
+def list_sources(*processes: ProcessReport, waits: Waits = NO_WAITS, **state) -> dict[str, FindingKind]:
+    status = STATUS.model_copy(update={"leader": "head-a"})
+    return {finding.source: finding.kind for finding in list_findings(WorkState(status, waits, processes, **state))}
 
-    def add(kind, at_s, detector=0, **data):
-        clock.now_s = at_s
-        jobs.add_event(Event(kind=kind, at_ms=0, batch_id="prompt.1.build_dark", detector=detector, data=data))
-        return find(jobs.retries)
 
-    error = StoreError("full", store=Store.PRODUCTS).to_dict() | {"retry": "wait"}
-    stuck = [(FindingKind.STUCK_JOBS, True)]
-    assert [add(EventKind.JOB_RETURNED, at_s, detector=2, code="released") for at_s in (0, 100)] == [[], []]
-    assert [add(EventKind.JOB_RETURNED, at_s, **error) for at_s in (100, 160)] == [[], stuck]
-    assert add(EventKind.JOB_FINISHED, 170, detector=1) == stuck
-    assert add(EventKind.JOB_FINISHED, 180) == []
+def test_a_store_that_fails_everywhere_is_one_finding_and_hides_its_consequences():
+    processes = [make_process(name, error="refused") for name in ("head-a", "worker-a", "gather-a")]
+    assert list_sources(*processes, waits=NO_GATHER) == {Store.RESULTS: FindingKind.SHARED_STORE}
 
-    assert [add(EventKind.JOB_RETURNED, at_s, **error) for at_s in (200, 260)][-1] == stuck
-    clock.now_s += MAX_RETRY_GAP_S + 1  # It was cancelled.
-    assert find(jobs.retries) == []
+
+def test_a_store_that_fails_in_one_process_names_it_and_hides_nothing():
+    processes = make_process("head-a"), make_process("worker-a"), make_process("worker-b", error="refused")
+    assert list_sources(*processes, waits=NO_GATHER) == {
+        "gather": FindingKind.NO_GATHER,
+        "worker-b": FindingKind.ODD_PROCESS,
+    }
 
 
 @pytest.mark.parametrize(
-    ("n_current", "worker_jobs", "starting", "is_stuck"),
-    [(5, (), set(), True), (5, ("a job",), set(), False), (5, (), {"science"}, False), (0, (), set(), False)],
+    ("failing", "working"),
+    [({"first_s": 8}, {"last_s": 9}), ({"first_s": 300, "last_s": 4}, {"first_s": 2})],
+    ids=["begins", "ends"],
 )
-def test_a_pool_is_stuck_only_if_nobody_takes_its_newest_jobs(clock, n_current, worker_jobs, starting, is_stuck):
-    queue = QueueDepth(pool="science", current=n_current, backlog=100_000, parked=0)
-    worker = WorkerState(worker_id="w", state="busy", seen_ms=0, pools="science", jobs=worker_jobs)
-    jobs = WaitingJobs()
-    for clock.now_s in (0, 3600):
-        jobs.add_status(STATUS.model_copy(update={"queues": (queue,), "workers": (worker,)}), starting_pools=starting)
-    assert find(jobs.pools) == [(FindingKind.STUCK_JOBS, True)] * is_stuck
-    jobs.close()
+def test_a_process_is_not_named_because_it_notices_a_common_outage_at_another_time(failing, working):
+    assert not list_sources(make_process("worker-a", error="refused", **failing), make_process("worker-b", **working))
+
+
+@pytest.mark.parametrize(
+    ("versions", "cameras", "named", "steps_back"),
+    [
+        ("1111", "aaab", {"worker-3"}, True),
+        ("1112", "aaab", set(), False),
+        ("1111", "aabb", {"worker-2", "worker-3"}, False),
+        ("1111", "abbb", {"head-a"}, False),
+    ],
+    ids=["one worker", "rolling upgrade", "most workers", "the head"],
+)
+def test_who_has_other_definitions_is_named_and_steps_back_only_from_a_majority(versions, cameras, named, steps_back):
+    names = ("head-a", "worker-1", "worker-2", "worker-3")
+    processes = [
+        make_process(name, definitions={"version": version, "camera": camera})
+        for name, version, camera in zip(names, versions, cameras, strict=True)
+    ]
+    assert list_sources(*processes).keys() == named
+    assert bool(find_reason_to_step_back(processes[-1], processes[:-1], "head-a")) == steps_back
+    assert not list_sources(*processes, ProcessReport(process="rollout worker", role=ROLLOUT))
+
+
+def test_a_publisher_is_missed_only_if_there_was_one():
+    mark = ProcessReport(process=LAST_PUBLISHER, role=LAST_PUBLISHER, age_s=61)
+    assert list_sources(mark) == {"publisher": FindingKind.SERVICE}
+    assert not list_sources(mark, has_publisher=True)
+    assert not list_sources()
 
 
 def test_nights_are_stuck_if_their_queue_stands_still_and_not_if_it_is_long():

@@ -6,6 +6,7 @@ import pytest
 
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, NotMeasured, Verdict
+from rapid.board.health.findings import WorkState, list_findings
 from rapid.definitions.camera.store import load_camera
 from rapid.display.explanations import explain, explanations
 from rapid.display.headline import (
@@ -21,7 +22,9 @@ from rapid.display.headline import (
 from rapid.display.live.available_roles import STARTUP_GRACE_S, StartupGracePeriod, available_roles
 from rapid.display.settings import DisplaySettings
 from rapid.job_queue.models import JobQueueStatus, WorkerMode, WorkerState
+from rapid.job_queue.waits import Waits
 from rapid.stores.results.models import DetectorState
+from tests.unit.rapid.board.test_findings import NO_GATHER, STATUS
 
 AVAILABLE_ROLES = AvailableRoles(n_workers=2)
 
@@ -112,15 +115,26 @@ def test_a_summary_without_a_verdict_is_neither_good_nor_bad():
     assert make_verdict_headline(None).mark is HeadlineStatus.NOT_JUDGED
 
 
+IDLE_WORKER = WorkerState(worker_id="a", state="parked", seen_ms=0, pools="science")
+
+
+def make_status(*workers: WorkerState, leader: str = "head") -> JobQueueStatus:
+    return STATUS.model_copy(update={"workers": workers, "leader": leader})
+
+
+def find_roles(status: JobQueueStatus, waits: Waits) -> AvailableRoles:
+    return available_roles(status, [], findings=list_findings(WorkState(status, waits)))
+
+
 @pytest.mark.parametrize(
     ("available_roles", "mark", "words"),
     [
         (AVAILABLE_ROLES, HeadlineStatus.IN_WORK, "Waiting for the first CCD"),
         (None, HeadlineStatus.IN_WORK, "Waiting for the first CCD"),
-        (AvailableRoles(n_workers=0), HeadlineStatus.NOT_PROCESSED, "No worker is running"),
-        (AvailableRoles(n_workers=0, n_starting=2), HeadlineStatus.NOT_PROCESSED, "2 are starting"),
-        (AvailableRoles(n_workers=2, has_head=False), HeadlineStatus.NOT_PROCESSED, "No head is running"),
-        (AvailableRoles(n_workers=2, has_gather=False), HeadlineStatus.NOT_PROCESSED, "The gather is not responding"),
+        (available_roles(make_status(), []), HeadlineStatus.NOT_PROCESSED, "No worker is running"),
+        (available_roles(make_status(), [], n_starting=2), HeadlineStatus.NOT_PROCESSED, "2 are starting"),
+        (find_roles(make_status(IDLE_WORKER, leader=""), Waits()), HeadlineStatus.NOT_PROCESSED, "No head is running"),
+        (find_roles(make_status(IDLE_WORKER), NO_GATHER), HeadlineStatus.NOT_PROCESSED, "No gather is responding"),
     ],
 )
 def test_a_waiting_exposure_names_the_missing_role(available_roles, mark, words):
@@ -183,11 +197,11 @@ def test_only_live_quick_look_workers_count():
         dead_letters=0, leader="head-1",
     )  # fmt: skip
     assert available_roles(status, [], n_starting=2) == AvailableRoles(n_workers=1)
-    assert not available_roles(status, [], n_overdue=1).has_gather
+    assert not find_roles(status, NO_GATHER).has_gather
     nobody = status.model_copy(update={"workers": workers[1:]})
-    assert available_roles(nobody, [], n_starting=2) == AvailableRoles(n_workers=0, n_starting=2)
+    assert available_roles(nobody, [], n_starting=2).n_starting == 2
     of_the_silent_one = SimpleNamespace(n_workers=1)
-    assert available_roles(nobody, [of_the_silent_one]) == AvailableRoles(n_workers=0)
+    assert available_roles(nobody, [of_the_silent_one]).n_starting == 0
 
 
 def test_a_frozen_worker_does_not_count_as_starting_but_one_that_compiles_does():

@@ -1,5 +1,6 @@
 """Whatever a site's plugin does, its role goes on, the error names it, and it is used again when it works."""
 
+import dataclasses
 import sys
 import threading
 from types import SimpleNamespace
@@ -45,7 +46,9 @@ def site(tmp_path, monkeypatch):
 
 
 def describe_findings() -> str:
-    return " ".join(finding.text for finding in list_findings(None, list_reports()))
+    """Return the findings that the present reports give once they have lasted for some seconds."""
+    reports = [dataclasses.replace(report, waited_s=report.waited_s + 5) for report in list_reports()]
+    return " ".join(finding.text for finding in list_findings(None, reports))
 
 
 @pytest.mark.parametrize("fault", REASONS)
@@ -102,12 +105,12 @@ def test_a_step_cannot_make_its_summary_unreadable(make_gatherer, change, reason
     assert summary == before
 
 
-@pytest.mark.parametrize(("facts", "error_class"), [({}, PayloadError), ({"store": Store.PRODUCTS}, StoreError)])
-def test_only_an_outage_of_our_own_stores_delays_a_summary(make_gatherer, facts, error_class):  # noqa: F811
+@pytest.mark.parametrize("facts", [{}, {"store": Store.PRODUCTS}])
+def test_the_error_of_a_step_is_the_fault_of_that_step_whatever_it_claims(make_gatherer, facts):  # noqa: F811
     def step(*_):
         raise StoreError("it is away", **facts)
 
-    with pytest.raises(error_class):
+    with pytest.raises(PayloadError, match="gather step odd"):
         PluginStep("odd", step)(make_gatherer().make_summary(JOB), None, None)
 
 

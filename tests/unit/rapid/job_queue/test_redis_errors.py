@@ -73,9 +73,11 @@ def test_sentinel_options_are_separated_from_those_of_the_server(kind):
     pool = open_client(kind, url, protocol=2).connection_pool
     assert pool.service_name == "board"
     server = pool.connection_kwargs
-    assert (server["username"], server["password"], server["db"]) == ("ann", "p#w", 3)
+    assert (*server["credential_provider"].get_credentials(), server["db"]) == ("ann", "p#w", 3)
     sentinels = [options.connection_pool.connection_kwargs for options in pool.sentinel_manager.sentinels]
-    assert [(options["host"], options["port"], options["password"]) for options in sentinels] == [
+    assert [
+        (options["host"], options["port"], *options["credential_provider"].get_credentials()) for options in sentinels
+    ] == [
         ("s1", 26380, "other"),
         ("s2", 26379, "other"),
     ]

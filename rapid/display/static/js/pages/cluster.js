@@ -86,6 +86,8 @@ function showCounts() {
     count("Running", view.running, "jobs"), count("Queued", total("current"), "jobs, newest exposure"), count("Backlog", total("backlog"), "jobs, older exposures"),
     count("To be retried", view.delayed, "jobs, after an error"), count("Summaries", view.gathers_running, `being made, ${view.gathers_due} waiting`), count("Failed", view.n_dead_letters, "jobs, after all retries", view.n_dead_letters ? "warn" : null),
     count("Worker mode", view.mode, workerModeNote(view.mode)), count("Head", view.leader ? "running" : "none", view.leader ? `process “${view.leader}”` : "new images are not processed", view.leader ? null : "bad"), count("Browser tabs", view.viewers, "connected"));
+  setText($("#odd-processes"), view.odd_processes.join(" "));
+  $("#odd-processes").hidden = !view.odd_processes.length;
   setText($("#as-of"), `as of ${clock(utcMs(view.as_of))} UTC`);
 }
 

@@ -3,7 +3,7 @@
 import { el } from "../shared/dom.js";
 import { FocalPlane } from "./focalplane.js";
 
-export const CONDITIONS = ["busy", "queued", "free", "restarting", "missing"];
+export const CONDITIONS = ["busy", "queued", "free", "restarting", "resting", "missing"];
 
 export class WorkPlane extends FocalPlane {
   card(place) {
@@ -25,9 +25,9 @@ export class WorkPlane extends FocalPlane {
     context.fillStyle = busy ? look.accent : look.raised;
     context.fillRect(x, y, w, h);
     context.lineWidth = cell.state === "queued" ? 2 : 1;
-    context.strokeStyle = { queued: look.accent, restarting: look.warn, missing: look.bad }[cell.state] ?? look.dim;
+    context.strokeStyle = { queued: look.accent, restarting: look.warn, resting: look.warn, missing: look.bad }[cell.state] ?? look.dim;
     context.strokeRect(x + 1, y + 1, w - 2, h - 2);
-    const sign = { restarting: "↻", missing: "✕" }[cell.state];
+    const sign = { restarting: "↻", resting: "!", missing: "✕" }[cell.state];
     const size = Math.min(w, h);
     context.textAlign = "center";
     context.textBaseline = "middle";

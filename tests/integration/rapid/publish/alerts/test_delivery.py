@@ -6,9 +6,6 @@ from datetime import UTC, datetime
 import pytest
 from PIL import Image
 
-from rapid.base.runtime.progress import Stage, list_reports
-from rapid.base.runtime.tasks import background_tasks
-from rapid.publish import failing_destinations
 from rapid.publish.alerts.trial import LINKED_PICTURE
 from rapid.stores.alerts.models import Severity
 from rapid.stores.alerts.store import AlertStore
@@ -121,21 +118,21 @@ def test_a_waiting_message_is_as_current_as_its_alert(results, web, start_publis
     ]
 
 
-@pytest.mark.parametrize(("status", "reason"), [(503, "503: "), (410, "it has refused alert 1: 410: ")])
-async def test_a_failing_receiver_is_reported_until_it_works(results, start_publisher, monkeypatch, status, reason):
-    monkeypatch.setattr(failing_destinations, "CHECK_INTERVAL_S", 0.05)
+@pytest.mark.parametrize(("status", "reason"), [(503, "503: "), (410, "410: ")])
+async def test_a_failing_receiver_is_reported_until_it_works(results, start_publisher, status, reason):
     statuses = [status]
     set_conditions(results, BAD)
     with serve_web(lambda _: (statuses[-1], "")) as web:
         send = start_publisher(f"{{webhook: '{web.url}'}}")
 
         async def read_reports() -> dict[str, str]:
-            return {report.source: report.error for report in list_reports() if report.stage == Stage.DELIVERY}
+            statuses = [sender.status for sender in send.senders]
+            return {one.title: one.unserved_reason for one in statuses if one.unserved_s and one.unserved_reason}
 
         async def is_withdrawn() -> bool:
             return not await read_reports()
 
-        async with send.running(), background_tasks(failing_destinations.report_failures(send.senders)):
+        async with send.running():
             assert await async_wait_until(read_reports) == {"alert receiver 1 (webhook)": reason}
             statuses.append(200)
             set_conditions(results, BAD, LAST)

@@ -27,7 +27,7 @@ from rapid.head.alerts.settings import AlertSettings
 from rapid.head.alerts.watch import AlertService
 from rapid.head.exposures import RecentExposures
 from rapid.head.services.protocol import LeaderContext, ServiceSettings
-from rapid.head.services.waiting_work import WaitingWorkService
+from rapid.head.services.waiting_nights import WaitingNightsService
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.data_loss import read_data_loss
 from rapid.job_queue.memory import read_memory
@@ -90,7 +90,7 @@ class AlertHarness:
             settings=ServiceSettings(alerts=settings, buckets=buckets),
             exposures=arriving or RecentExposures(),
         )
-        return background_tasks(AlertService(context).run(), WaitingWorkService(context).run())
+        return background_tasks(AlertService(context).run(), WaitingNightsService(context).run())
 
     async def expose(self, seq_num: int, letter: str, **changes) -> None:
         summary = make_judged_summary(seq_num, letter, **{"at": datetime.now(UTC)} | changes)

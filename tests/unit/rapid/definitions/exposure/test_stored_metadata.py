@@ -61,7 +61,7 @@ def test_a_value_reads_back_as_it_was_stored(name):
     assert getattr(metadata, name) == getattr(INFO, name) is not None
 
 
-@pytest.mark.parametrize("value", [None, True, float("nan"), [1], {"a": 1}])
+@pytest.mark.parametrize("value", [None, True, float("nan"), [1], [{"a": 1}]])
 def test_a_damaged_value_reads_as_none(value):
     metadata = StoredMetadata(dict.fromkeys(NAMES, value))
     assert {getattr(metadata, name) for name in NAMES} == {None}

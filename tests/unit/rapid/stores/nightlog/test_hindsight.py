@@ -6,7 +6,9 @@ from datetime import UTC, datetime
 import pytest
 from typer.testing import CliRunner
 
+from payloads.verdict.requirements import read_requirements
 from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
+from rapid.base.runtime.live_files import LiveFiles
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
 from rapid.judging.verdicts import judge_summary
@@ -81,13 +83,15 @@ def test_the_report_uses_the_sites_limits_and_shows_what_the_observers_saw(resul
     assert {summary.verdict.judgement for summary in results.summaries(CAMERA)} == {GOOD}
 
 
-def test_the_commands_recall_the_limits_with_which_the_system_ran(results, tmp_path, strict_limits):
+def test_the_commands_recall_the_limits_with_which_the_system_ran(results, tmp_path, strict_limits, monkeypatch):
     remember_requirements(tmp_path, strict_limits)
     assert json.loads(run_night(tmp_path, "report", "--json").stdout)["verdicts"] == {"good": 2, "bad": 1}
     kept = run_night(tmp_path, "keep", "--json")
     assert [row["exposure_id"] % 100_000 for row in json.loads(kept.stdout)] == [1, 3]
     assert "000002 is Bad with hindsight, and was Good at the time" in kept.stderr
     strict_limits.unlink()
+    # Each command is a new process, which has no last valid limits.
+    monkeypatch.setattr("payloads.verdict.requirements._FILES", LiveFiles("requirements", read_requirements))
     assert "without hindsight" in run_night(tmp_path, "report").stderr
     remember_requirements(tmp_path, None)
     assert not run_night(tmp_path, "report").stderr
