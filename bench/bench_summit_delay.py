@@ -63,6 +63,7 @@ def measure(
     *,
     ccd_s: float,
     bucket_ms: float | None,
+    has_odd_workers: bool = False,
 ) -> list[Timeline]:
     """Start an installation without workers in a folder, and send the exposures through it."""
     (folder / BUCKET).mkdir(parents=True)
@@ -81,7 +82,8 @@ def measure(
         with chdir(folder):  # so that the roles find the source through PYTHONPATH
             supervisor.start()
         results = stack.enter_context(closing(open_results(settings.results)))
-        return asyncio.run(Summit(supervisor, recording, results, ccd_s).run(exposures, len(exposures[0][0].detectors)))
+        summit = Summit(supervisor, recording, results, ccd_s, has_odd_workers=has_odd_workers)
+        return asyncio.run(summit.run(exposures, len(exposures[0][0].detectors)))
 
 
 def print_timelines(title: str, timelines: list[Timeline], ccd_s: float) -> None:
@@ -110,6 +112,7 @@ def main() -> None:
     parser.add_argument("--stars", type=int, default=2000, help="number of stars on a CCD")
     parser.add_argument("--beside", metavar="COMMIT", help="measure the roles of this commit too")
     parser.add_argument("--bucket-ms", type=float, help="latency of a bucket that replaces the folder of raws")
+    parser.add_argument("--odd", action="store_true", help="add one worker that fails, and one that is 20 times slower")
     arguments = parser.parse_args()
     raise_file_limit()
     arrivals_s = [arguments.arrival_s[0], *arguments.arrival_s * arguments.exposures]
@@ -127,8 +130,10 @@ def main() -> None:
                     schedule,
                     ccd_s=arguments.ccd_s,
                     bucket_ms=arguments.bucket_ms,
+                    has_odd_workers=arguments.odd,
                 )
             print(f"\n{version}: the first verdict was displayed after {first['verdict displayed'][0]:.2f} s")
+            print("the later ones after", *(f"{timeline['verdict displayed'][0]:.2f}" for timeline in timelines), "s")
             for index, arrival_s in enumerate(arguments.arrival_s):
                 title = f"{version}: raws arrive within {arrival_s:g} s"
                 print_timelines(title, timelines[index :: len(arguments.arrival_s)], arguments.ccd_s)

@@ -45,6 +45,7 @@ END_CARD = b"END".ljust(80)
 FURTHER_CARDS = "".join(card(f"KEY{number}", number / 7) for number in range(3 * 36)).encode()
 """Three blocks of cards, which make each simulated header as long as the camera's."""
 TIMEOUT_S = 600.0
+SLOWDOWN = 20
 IDLE_INTERVAL_S = 0.5
 ROLES = ("head", "valkey", "gather", "display")
 STAGES = ("last raw", "last job claimed", "last result", "verdict published", "verdict displayed", "mosaic displayed")
@@ -137,8 +138,13 @@ class Summit:
         ccd_s: float,
         *,
         on_idle: Callable[[], object] = lambda: None,
+        has_odd_workers: bool = False,
     ) -> None:
-        """``on_idle`` is called after each exposure, when all roles have finished their work."""
+        """``on_idle`` is called after each exposure, when all roles have finished their work.
+
+        With ``has_odd_workers``, one more worker fails every job at once, and one more is `SLOWDOWN` times slower.
+        """
+        self._has_odd_workers = has_odd_workers
         self._supervisor, self._recording, self._results, self._ccd_s = supervisor, recording, results, ccd_s
         self._on_idle = on_idle
         self._wait_until_idle = partial(wait_until_idle, supervisor)
@@ -155,7 +161,8 @@ class Summit:
     async def run(self, exposures: Iterable[tuple[PlannedExposure, float]], n_workers: int) -> list[Timeline]:
         """Deliver the exposures one after the other, each within its number of seconds; return their timelines."""
         async with asyncio.TaskGroup() as group:
-            work = [self._follow_events(), self._follow_display(), *map(self._stand_in, range(n_workers))]
+            work = [self._fail_all(), self._stand_in(-1, SLOWDOWN)] if self._has_odd_workers else []
+            work += [self._follow_events(), self._follow_display(), *map(self._stand_in, range(n_workers))]
             tasks = [group.create_task(coroutine) for coroutine in work]
             await asyncio.to_thread(self._wait_until_idle)
             timelines = []
@@ -219,13 +226,30 @@ class Summit:
         start[0] = self._timeline["last raw"][0]
         return {stage: np.subtract(clocks, start).tolist() for stage, clocks in self._timeline.items()}
 
-    async def _stand_in(self, number: int) -> None:
+    async def _fail_all(self) -> None:
+        worker, job_queue = WorkerSpec(worker_id="failing"), self._connect()
+        try:
+            while True:
+                job = await job_queue.claim(worker, timeout_s=TIMEOUT_S)
+                if job and job.is_trial:
+                    await job_queue.end_trial(worker.worker_id, error="a library is missing")
+                elif job:
+                    await job_queue.fail(job, {"code": "payload", "message": "a library is missing"})
+        finally:
+            await job_queue.close()
+
+    async def _stand_in(self, number: int, slowdown: float = 1) -> None:
         worker, job_queue = WorkerSpec(worker_id=f"stand-in-{number}"), self._connect()
         try:
             while True:
                 if (job := await job_queue.claim(worker, timeout_s=TIMEOUT_S)) is None:
                     continue
-                end_s, result = time.monotonic() + self._ccd_s, self._unclaimed.pop(job.detector)
+                duration_s = slowdown * self._ccd_s
+                if job.is_trial:
+                    await asyncio.sleep(duration_s)
+                    await job_queue.end_trial(worker.worker_id, duration_s=duration_s)
+                    continue
+                end_s, result = time.monotonic() + duration_s, self._unclaimed.pop(job.detector)
                 if not self._unclaimed:
                     self._reach("last job claimed")
                 result.finished_at = datetime.now(UTC)

@@ -41,6 +41,7 @@ def parse_arguments() -> argparse.Namespace:
     )
     parser.add_argument("--workers", type=int, default=4)
     parser.add_argument("--outages", type=int, default=1, help="number of Redis outages of 10 s (default 1)")
+    parser.add_argument("--odd-machines", type=int, default=4, help="number of failing or slow workers (default 4)")
     parser.add_argument(
         "--silences", type=int, default=2, help="number of 16 s hangs of the database or Redis (default 2)"
     )
@@ -77,6 +78,7 @@ def play(arguments: argparse.Namespace, environment: pytest.MonkeyPatch) -> int:
             workers=arguments.workers,
             outages=arguments.outages,
             silences=arguments.silences,
+            odd_machines=arguments.odd_machines,
             gap_s=arguments.gap,
             events=arguments.events,
             disordered=arguments.raws,

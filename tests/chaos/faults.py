@@ -4,6 +4,7 @@ import contextlib
 import signal
 import sqlite3
 import threading
+import time
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from pathlib import Path
@@ -38,7 +39,7 @@ class Injector:
         self.injected: list[InjectedFault] = []
         self._supervisor = supervisor
         self._site_events = site_events
-        self._resume_timers: list[threading.Timer] = []
+        self._resume_timers: list[threading.Thread] = []
         self._never_set = threading.Event()
 
     def inject(self, fault: Fault) -> None:
@@ -74,6 +75,13 @@ class Injector:
                 self._cut_power(fault, pid)
             case FaultKind.SILENCE:
                 processes.freeze(pid, fault.for_s).join()
+            case FaultKind.FAILING_MACHINE:
+                self._resume_timers.append(
+                    threading.Thread(target=self._keep_killing_payloads, args=(pid, fault.for_s))
+                )
+                self._resume_timers[-1].start()
+            case FaultKind.SLOW_MACHINE:
+                self._resume_timers.append(processes.slow_down(pid, 0.05, fault.for_s))
             case FaultKind.FREEZE:
                 self._resume_timers.append(processes.freeze(pid, fault.for_s))
         if fault.kind in {FaultKind.KILL, FaultKind.KILL_ALL, FaultKind.OUTAGE}:
@@ -85,6 +93,13 @@ class Injector:
         self._site_events.finish()
         for timer in self._resume_timers:
             timer.join()
+
+    def _keep_killing_payloads(self, pid: int, for_s: float) -> None:
+        end_s = time.monotonic() + for_s
+        while time.monotonic() < end_s:
+            for child in processes.list_children(pid):
+                processes.signal_process(child, signal.SIGKILL)
+            self._never_set.wait(1.0)
 
     def _hang_results_store(self, for_s: float) -> None:
         url = self._supervisor.settings.results

@@ -12,7 +12,7 @@ from pydantic import BaseModel, ConfigDict, Field
 
 from replay.playing.board_events import QueueEventHistory
 from tests.chaos.faults import InjectedFault
-from tests.chaos.schedule import FaultKind
+from tests.chaos.schedule import ODD_KINDS, FaultKind
 
 READY_MESSAGES = {"worker": "worker ready", "gather": "gather ready", "head": "head leads"}
 """The message that each role logs when it works again."""
@@ -190,7 +190,7 @@ def measure_recovery_times(
     times: dict[str, list[float]] = {}
     for event in injected:
         name, role = event.fault.target, parse_role(event.fault.target)
-        if event.fault.kind is FaultKind.FREEZE or role not in READY_MESSAGES:
+        if event.fault.kind in {FaultKind.FREEZE, *ODD_KINDS} or role not in READY_MESSAGES:
             continue
         if role == "head":
             before = [head for when, head in elections if when <= event.at]

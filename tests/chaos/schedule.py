@@ -19,6 +19,9 @@ OUTAGE_S = 10.0
 SILENCE_S = 16.0
 """Longer than the roles' timeouts for Redis and PostgreSQL [s]."""
 
+ODD_S = 20.0
+"""Time for which a machine is odd [s]."""
+
 LOST_BYTES = 200_000
 """The amount that a busy Redis writes in the second between two syncs."""
 
@@ -43,11 +46,20 @@ class FaultKind(StrEnum):
     FREEZE = "freeze"
     """SIGSTOP to the role and its children, and SIGCONT later."""
 
+    FAILING_MACHINE = "failing_machine"
+    """For a while, every payload process of one worker is killed, as on a machine with too little memory."""
+
+    SLOW_MACHINE = "slow_machine"
+    """For a while, one worker runs 20 times slower."""
+
     OUTAGE = "outage"
     """SIGKILL with a delayed restart."""
 
     SILENCE = "silence"
     """Valkey or PostgreSQL is frozen, or the SQLite file is locked, for longer than any timeout."""
+
+
+ODD_KINDS = (FaultKind.FAILING_MACHINE, FaultKind.SLOW_MACHINE)
 
 
 class EventKind(StrEnum):
@@ -169,6 +181,7 @@ class NightSize(_FrozenModel):
     workers: int = Field(default=4, ge=1)
     outages: int = Field(default=1, ge=0, description="Outages of Valkey, ten seconds each.")
     silences: int = Field(default=0, ge=0, description="Hangs of the results store and of Valkey in turn.")
+    odd_machines: int = Field(default=0, ge=0, description="Workers that fail or are slow for a while, in turn.")
     gap_s: float = Field(default=2.0, ge=0, description="Mean time between two faults.")
     disordered: int = Field(default=5, ge=0, description="Faulty raws per exposure.")
     events: int = Field(default=0, ge=0, description="Site events; all kinds are equally frequent.")
@@ -201,6 +214,9 @@ def make_schedule(seed: int, scale: NightSize) -> Schedule:
     for number, target in zip(range(scale.silences), cycle((RESULTS, VALKEY)), strict=False):
         silence = Fault(after_s=scale.gap_s, kind=FaultKind.SILENCE, target=target, for_s=SILENCE_S)
         per_scene[(number + 1) * scale.exposures // (scale.silences + 1)].insert(0, silence)
+    for number, kind in zip(range(scale.odd_machines), cycle(ODD_KINDS), strict=False):
+        oddity = Fault(after_s=0, kind=kind, target=f"worker-{number % scale.workers}", for_s=ODD_S)
+        per_scene[number * scale.exposures // scale.odd_machines].insert(0, oddity)
     order = list(range(1, scale.exposures + 1))
     for index in range(0, len(order) - 1, 4):  # now and then an older exposure arrives after a newer one
         order[index], order[index + 1] = order[index + 1], order[index]

@@ -5,7 +5,15 @@ import pytest
 from rapid.job_queue import keys
 from tests.chaos.night import CAMERA, ChaosNight, is_permanent, list_detectors, register_camera_of_size
 from tests.chaos.report import KILLING_FAULT_KINDS
-from tests.chaos.schedule import DeliveryFault, EventKind, FaultKind, NightSize, make_schedule, schedule_to_json
+from tests.chaos.schedule import (
+    ODD_KINDS,
+    DeliveryFault,
+    EventKind,
+    FaultKind,
+    NightSize,
+    make_schedule,
+    schedule_to_json,
+)
 from tests.support.fork_server import run_rapid
 from tests.support.light import use_light_pipelines
 
@@ -68,7 +76,11 @@ def test_a_short_night_of_faults_is_accounted_for(tmp_path, monkeypatch):
     camera = register_camera_of_size(45, tmp_path / "cameras", monkeypatch)
     scale = SHORT_NIGHT.model_copy(update={"detectors": list_detectors(camera)})
     schedule = make_schedule(11, scale)  # a seed that has every kind of fault, a power cut among them
-    assert {fault.kind for fault in schedule.faults} == set(FaultKind) - {FaultKind.OUTAGE, FaultKind.SILENCE}
+    assert {fault.kind for fault in schedule.faults} == set(FaultKind) - {
+        FaultKind.OUTAGE,
+        FaultKind.SILENCE,
+        *ODD_KINDS,
+    }
     print(schedule_to_json(schedule))
     report = ChaosNight(schedule, scale, tmp_path / "night", camera).play()
     print(report.text())
