@@ -88,19 +88,17 @@ class SummaryMaker:
     def make_summary(self, gather_job: GatherJob) -> ExposureSummary:
         """Make and store one version of a summary. If its mosaics are pending, call `draw_pending_mosaics` later."""
         start_s = time.perf_counter()
+        gather_job = gather_job.model_copy(update={"results": {}})  # The database has the metrics.
         summary = summarise(gather_job, run=gather_job.batch.run)
         marks = self._due.list_marks_of(summary) if summary.version > 1 else []
-        summary = self._summarise_stored(gather_job, summary, has_new_results=bool(marks), start_s=start_s)
+        summary = self._summarise_stored(gather_job, summary, start_s=start_s)
         self._due.clear(due_summary, marks)
         return summary
 
-    def _summarise_stored(
-        self, gather_job: GatherJob, summary: ExposureSummary, *, has_new_results: bool, start_s: float
-    ) -> ExposureSummary:
+    def _summarise_stored(self, gather_job: GatherJob, summary: ExposureSummary, *, start_s: float) -> ExposureSummary:
         stored_results = self.recent_results.results_of(summary)
-        if has_new_results or gather_job.finished - gather_job.results.keys():
-            gather_job = _add_stored_metrics(gather_job, stored_results)
-            summary = summarise(gather_job, run=gather_job.batch.run)
+        gather_job = _add_stored_metrics(gather_job, stored_results)
+        summary = summarise(gather_job, run=gather_job.batch.run)
 
         for previous in self._list_marked_predecessor(summary):
             gather_job = keep_marks(gather_job, stored_results, previous)
@@ -237,13 +235,13 @@ class SummaryMaker:
 
 
 def _add_stored_metrics(gather_job: GatherJob, results: Iterable[DetectorResult]) -> GatherJob:
-    """Return a gather job with the stored metrics. The job queue may have trimmed its own, or lost the newest."""
+    """Return a gather job with the stored metrics."""
     stored = {
         result.detector: without_afterburner(result).metrics
         for result in results
         if result.detector in gather_job.finished
     }
-    return gather_job.model_copy(update={"results": gather_job.results | stored})
+    return gather_job.model_copy(update={"results": stored})
 
 
 def _add_provenance(summary: ExposureSummary, detector_results: Iterable[DetectorResult], *, start_s: float) -> None:

@@ -200,14 +200,15 @@ def test_a_pair_whose_halves_are_gathered_at_the_same_time_gets_its_wavefront(ni
     steps = {"pairing_steps": (add_donut_pair, WavefrontStep()), "steps": (lambda *_: have_looked.wait(),)}
 
     def gather(seq_num: int, z_mm: float) -> ExposureSummary:
-        night.add(seq_num, "R22_S11", render_stamp(camera_mm=z_mm, seed=seq_num), image_type="cwfs")
+        metrics = {"n_wavefronts": 1, "donut_diameter_px": 130.0}
+        night.add(seq_num, "R22_S11", render_stamp(camera_mm=z_mm, seed=seq_num), image_type="cwfs", metrics=metrics)
         half = make_cwfs_summary(seq_num, z_mm)
         job = JOB.model_copy(
             update={
                 "batch": BatchKey(exposure_id=half.exposure, pipeline=half.pipeline),
                 "image_type": "cwfs",
                 "info": half.info,
-                "results": {94: {"n_wavefronts": 1, "donut_diameter_px": 130.0}},
+                "results": {94: metrics},
             }
         )
         maker = SummaryMaker(night.results, night.products, **steps, requirements=None, draws_mosaics=False)
