@@ -193,6 +193,8 @@ def _list_omissions(report: CheckReport, skipped: set[int]) -> Iterator[str]:
         yield f"the selected CCDs of {_format_numbers(exposures)} were not compared, because the pattern or load differs"
     if report.compares_outputs and skipped:
         yield f"the outputs of {_format_numbers(skipped)}, and the details of later alerts, were not compared"
+    if expired := {summary.exposure for summary in expected.summaries if summary.has_expired_details}:
+        yield f"the values of the amplifiers and areas of {_format_numbers(expired)} were not compared, because they had expired"
     for name in expected.inputs.not_recorded if expected.inputs else ():
         yield f"the recording lacks {name}"
     if expected.inputs and expected.inputs.has_late_input:
@@ -340,6 +342,8 @@ def _compare_summary_values(
         metrics = {name: value for name, value in metrics.items() if split_metric_name(name)[0] in measured}
     else:
         _compare_verdict(report, tolerances, location, recorded, replayed)
+        for kind in sorted(set(recorded.products) - set(replayed.products)) if report.compares_outcomes else ():
+            report.add(FindingKind.MISSING_PRODUCT, location, f"{kind} was not made", topic=kind)
     _compare_values(report, tolerances, location, metrics, replayed.metrics, stage=Stage.SUMMARY)
 
 

@@ -34,6 +34,7 @@ def compare_outputs(
     for table in expected.outputs:
         known_columns[table.destination, table.name].update(table.columns)
     first_skipped = min(skipped, default=None)
+    expired = {summary.exposure for summary in expected.summaries if summary.has_expired_details}
     other_choices = find_other_choices(expected, actual)
 
     undelivered = _find_undelivered(expected, actual, skipped)
@@ -56,7 +57,12 @@ def compare_outputs(
         empty = OutputTable(destination=table.destination, name=table.name, exposure=table.exposure, rows=())
         kind = KIND_BY_DESTINATION.get(table.destination, FindingKind.OUTPUT)
         title = f"{table.destination} {table.name}" if kind is FindingKind.OUTPUT else table.name
-        differences = _compare_table(recorded.get(key, empty), replayed.get(key, empty), columns, tolerances)
+        is_partial = kind is FindingKind.OUTPUT and bool(
+            expired if table.exposure is None else table.exposure in expired
+        )
+        differences = _compare_table(
+            recorded.get(key, empty), replayed.get(key, empty), columns, tolerances, is_partial=is_partial
+        )
         for finding in differences:
             where = f"{table.exposure or ''} {title} {finding.where}".strip()
             yield replace(finding, kind=kind, where=where, source=table.destination)
@@ -89,11 +95,24 @@ def find_skipped_exposures(expected: Recording, actual: Recording, tolerances: T
 
 
 def _compare_table(
-    recorded: OutputTable, replayed: OutputTable, known_columns: Collection[str], tolerances: Tolerances
+    recorded: OutputTable,
+    replayed: OutputTable,
+    known_columns: Collection[str],
+    tolerances: Tolerances,
+    *,
+    is_partial: bool,
 ) -> Iterator[Finding]:
-    """Yield the differences, each with its row as its place."""
+    """Yield the differences, each with its row as its place. Of a partial recording, only what it has is compared."""
     then, now = recorded.read_rows(), replayed.read_rows()
-    if recorded.all_rows != replayed.all_rows:
+    if is_partial:
+        if replayed.all_rows:
+            then = {row: cells for row, cells in then.items() if row in now}
+        now = {
+            row: {name: value for name, value in cells.items() if then[row].get(name) is not None}
+            for row, cells in now.items()
+            if row in then
+        }
+    elif recorded.all_rows != replayed.all_rows:
         message = f"{replayed.all_rows or len(now)} instead of {recorded.all_rows or len(then)}"
         yield Finding(FindingKind.OUTPUT, "", message, math.inf, topic="rows")
         return

@@ -23,6 +23,7 @@ class FindingKind(StrEnum):
     STATE = "other state"
     CONTROL = "other control"
     MISSING_METRIC = "missing metric"
+    MISSING_PRODUCT = "missing product"
     METRIC = "other value"
     UNDELIVERED = "not delivered"
     OUTPUT = "other output"

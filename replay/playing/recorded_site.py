@@ -3,6 +3,7 @@
 A setting that the user of the replay has made replaces the recorded one, so that a change of it can be tested.
 """
 
+import contextlib
 import tempfile
 from collections.abc import Sequence
 from contextlib import closing
@@ -10,9 +11,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+import yaml
+
 from rapid.base.runtime.plugins import PAYLOADS, list_entry_points
+from rapid.base.runtime.settings_file import find_settings_file
+from rapid.base.text.site_files import read_yaml
 from rapid.definitions.pipeline.store import default_pipeline_registry
-from rapid.errors import ConfigurationError
+from rapid.errors import ConfigurationError, RapidError
+from rapid.redaction import redact_document
 from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.store import ResultsStore, open_results
 from rapid.system.settings import make_settings
@@ -43,6 +49,31 @@ def restore_site(
     recorded |= {name: str(folder / path) for name, path in inputs.paths.items() if name != "metrics_path"}
     chosen_by_user = make_settings(inherit_from_running_system=False, uses_camera=False).model_fields_set
     return {name: value for name, value in recorded.items() if name not in chosen_by_user}
+
+
+def describe_unused_requirements(recording: Recording, finder: FileFinder) -> list[str]:
+    """Return a note if the site's file of requirements differs from the recorded one, and the replay does not use it."""
+    inputs = recording.inputs
+    if (
+        inputs is None
+        or "requirements" in make_settings(inherit_from_running_system=False, uses_camera=False).model_fields_set
+    ):
+        return []
+
+    copy = next((file for file in inputs.files if file.name == inputs.paths.get("requirements")), None)
+    present = Path(copy.origin) if copy and copy.origin else None
+    with contextlib.suppress(RapidError, AttributeError, TypeError):  # A replay does not need the settings file.
+        if (settings_file := find_settings_file()) and (name := read_yaml(settings_file).get("requirements")):
+            present = settings_file.parent / name
+    if present is None or not present.is_file():
+        return []
+
+    with contextlib.suppress(RapidError):  # A file with a mistake differs too.
+        if copy and redact_document(read_yaml(present)) == yaml.safe_load(finder.read(copy)):
+            return []
+    return [
+        f"the requirements in {present} differ from the recorded ones, and were not used; set RAPID_REQUIREMENTS to test them"
+    ]
 
 
 def register_calib(results: ResultsStore, calib: CalibRecord) -> None:

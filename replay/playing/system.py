@@ -51,7 +51,7 @@ from replay.playing.pacing import Pacer, list_answered_requests
 from replay.playing.player import Player, PlayProgress, Step
 from replay.playing.recorded_camera import camera_file, describe_unused_camera
 from replay.playing.recorded_decisions import OvertakenJobs, list_late_exclusions
-from replay.playing.recorded_site import check_installation, restore_site
+from replay.playing.recorded_site import check_installation, describe_unused_requirements, restore_site
 from replay.playing.targets import BucketTarget, DirectoryTarget, RawTarget, SystemTarget
 from replay.recording.answers import condense_answer
 from replay.recording.delivered import DeliveryLog
@@ -562,7 +562,7 @@ def replay_night(
         check_installation(recording)
 
     folder.mkdir(parents=True, exist_ok=True)
-    notes = describe_unused_camera(recording)
+    notes = describe_unused_camera(recording) + describe_unused_requirements(recording, finder)
     camera = camera_file(recording, folder)
     load_and_register_camera(camera)
     check_exposures(recording)

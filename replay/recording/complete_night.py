@@ -17,6 +17,7 @@ from replay.recording.night_calibs import NightCalibs
 from replay.recording.outcome import read_prompt_summaries
 from replay.recording.outputs.night import publish_stored_night
 from replay.recording.recorder import CollectedNight, save_recording
+from replay.recording.seed_check import is_reproduced_by_seed
 from replay.recording.shown_results import add_shown_results
 from replay.recording.site_inputs import SiteInputs
 from replay.stalls import STALL_S, watch_progress
@@ -54,6 +55,8 @@ def save_complete_night(
     inputs = site.collect(results, summaries, calibs)
 
     has_guiders = any(raw.info and raw.info.is_guider for raw in collected.raws)  # A replay does not simulate them.
+    if pixels in {None, PixelKind.SEED} and recording.manifest.is_exact:
+        recording = recording.with_manifest(is_exact=is_reproduced_by_seed(recording, collected.raws))
     if pixels is None and recording.manifest.is_exact and not has_guiders:
         pixels = PixelKind.SEED
     if pixels is None or pixels.has_files:

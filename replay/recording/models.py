@@ -262,6 +262,12 @@ class RecordedSummary(FrozenModel):
     checks: dict[str, Scalar] = Field(default_factory=dict, description="The values that the verdict has graded.")
     not_repeatable: str = Field(default="", description="Why a replay may be unable to give these values.")
     is_outdated: bool = Field(default=False, description="Whether a job failed after it, which makes no new summary.")
+    products: tuple[str, ...] = Field(
+        default=(), description="The kinds of products that payloads and plugins have made."
+    )
+    has_expired_details: bool = Field(
+        default=False, description="Whether the cleanup had removed its amplifiers' values."
+    )
 
     @property
     def has_raced_a_calib(self) -> bool:

@@ -23,6 +23,7 @@ from rapid.stores.alerts.store import AlertStore
 from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.models import DetectorResult, ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore, open_results
+from rapid.stores.retention.recovery import is_late_product
 from rapid.system.alerts import read_alerts
 from rapid.system.settings import RoleSettings
 from replay.recording.models import (
@@ -72,7 +73,7 @@ def add_shown_results(
         final = hindsight.get((recorded.exposure, recorded.run, recorded.pipeline), first)
         if has_late_input:
             first = final  # A replay has that input from the start, so only hindsight can agree.
-        judged.append(_add_verdicts(recorded, first, final))
+        judged.append(_add_verdicts(_add_products(recorded, stored, results), first, final))
         if stored is not None and stored.run == PROMPT:
             published.append(stored.model_copy(update={"verdict": first}))
 
@@ -90,6 +91,19 @@ def add_shown_results(
         outputs=[*record_selections(ordered, camera), *outputs],
         pictures=list(make_pictures(summaries, products)),
     )
+
+
+def _add_products(recorded: RecordedSummary, stored: ExposureSummary | None, results: ResultsStore) -> RecordedSummary:
+    """Add the kinds of products, except the gather's own pictures, which a replay need not draw."""
+    if stored is None:
+        return recorded
+    of_detectors = results.results_of(stored)
+    kinds = {
+        kind for kind in stored.products if not is_late_product(kind) and not kind.startswith(("mosaic", "monitor"))
+    }
+    kinds.update(kind for result in of_detectors for kind in result.products)
+    has_expired_details = any(result.has_expired_details for result in of_detectors)
+    return recorded.model_copy(update={"products": tuple(sorted(kinds)), "has_expired_details": has_expired_details})
 
 
 def _add_verdicts(summary: RecordedSummary, first: Verdict | None, final: Verdict | None) -> RecordedSummary:

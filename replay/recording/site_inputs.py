@@ -161,17 +161,20 @@ class SiteInputs:
             if ra_deg is not None and dec_deg is not None:
                 yield from (tile_name(*tile) for tile in tiles_around(ra_deg, dec_deg, radius_deg))
 
-    def _add_document(self, name: str, document: Any) -> str:
+    def _add_document(self, name: str, document: Any, origin: str = "") -> str:
         """Add a YAML file without its comments and secrets, and return its name."""
         text = yaml.safe_dump(redact_document(document), sort_keys=False)
-        self._files.append(self._describe(name, text.encode))
+        self._files.append(self._describe(name, text.encode, origin))
         return name
 
     def _add_setting_files(self) -> dict[FileSetting, str]:
         settings = self._settings
         paths: dict[FileSetting, str] = {}
         if settings.requirements:
-            paths["requirements"] = self._add_document("site/requirements.yaml", read_yaml(settings.requirements))
+            origin = str(Path(settings.requirements).absolute())
+            paths["requirements"] = self._add_document(
+                "site/requirements.yaml", read_yaml(settings.requirements), origin
+            )
         if settings.thresholds:
             paths["thresholds"] = self._add_document("site/thresholds.yaml", read_yaml(settings.thresholds))
         if settings.publish_channels:

@@ -44,6 +44,8 @@ LATE_PRODUCT_PREFIXES = (
     "psf_",
     "focus_sweep",
     "wavefront_fwhm_map",
+    "wavefront_plot",
+    "wavefront_donuts_plot",
     "spectrum_plot",
     "brightest_star_plot",
     "guider",
@@ -178,14 +180,18 @@ class Recovery:
         return self.results.add_calib(make_record)
 
 
+def is_late_product(kind: str) -> bool:
+    """Return whether a product is one of the gather's own plots and tables."""
+    return kind.startswith(LATE_PRODUCT_PREFIXES) or any(metric.map == kind for metric in metric_catalogue().values())
+
+
 def _find_late_products(folder: ProductFolder, version: int) -> dict[str, str]:
     """Return the keys of the plots and tables of one version of a summary, by kind."""
-    maps = {metric.map for metric in metric_catalogue().values()}
     return {
         match[1]: file.key
         for file in folder.files
         if (match := re.fullmatch(rf"([a-z0-9_]+)\.v{version}\.(png|json|ecsv|mp4)", file.name))
-        and (match[1] in maps or match[1].startswith(LATE_PRODUCT_PREFIXES))
+        and is_late_product(match[1])
     }
 
 
