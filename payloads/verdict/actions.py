@@ -6,7 +6,7 @@ advise it, if it has a value, or if it waits for the next exposures.
 
 import math
 from enum import StrEnum
-from typing import NamedTuple, Self
+from typing import Literal, NamedTuple, Self
 
 from pydantic import Field
 
@@ -132,9 +132,13 @@ class Action(FrozenModel):
     error: float | None = Field(default=None, description="One standard deviation of the value; null if unknown.")
     unit: str = ""
     names: tuple[str, ...] = Field(default=(), description="The amplifiers or tests that it is about.")
+    direction: Literal["", "higher", "lower"] = Field(
+        default="", description="The side to which a sweep must be extended, or to which a site's metric must return."
+    )
+    can_wait: bool = Field(default=False, description="Whether it is for the next break, and not for now.")
 
     def repeats(self, earlier: "Action") -> bool:
-        """Return whether it advises the same as an earlier action, within the errors of their values.
+        """Return whether an earlier action can replace it: it advises the same within their errors, and no later.
 
         Examples
         --------
@@ -143,6 +147,8 @@ class Action(FrozenModel):
         [True, False, False]
         """
         if self.code != earlier.code or not set(self.names).issubset(earlier.names):
+            return False
+        if self.direction != earlier.direction or (earlier.can_wait and not self.can_wait):
             return False
         if self.value is None or earlier.value is None:
             return True

@@ -1,11 +1,11 @@
 """Combine the checks and the causes of an exposure into its verdict. Pure functions."""
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from datetime import datetime
 
-from payloads.verdict.causes import SHAPE_GROUPS, CauseGroup, CauseKind
+from payloads.verdict.causes import SHAPE_GROUPS, CauseGroup
 from payloads.verdict.grades import Judgement, LimitedQuantity, find_worst
-from payloads.verdict.limits import make_check, measure_miss_factor
+from payloads.verdict.limits import measure_miss_factor
 from payloads.verdict.models import Cause
 from payloads.verdict.precedence import rank_causes
 from payloads.verdict.sentences import describe_miss
@@ -18,10 +18,6 @@ from payloads.verdict.verdict import (
     describe_since,
     find_explanation,
 )
-
-REQUEST_LIMIT_SOURCE = "The exposure asked for it. (the request)"
-"""The `Check.source` of a limit that was given in a processing request."""
-MISSED_LIMIT_ADVICE = "Repeat the exposure in better conditions, or relax the limit. Nothing else is wrong."
 
 
 def decide_verdict(
@@ -148,66 +144,6 @@ def _rank_check(check: Check) -> tuple[bool, bool, bool, float]:
     if check.value is not None:
         miss = measure_miss_factor(check.value, check.limit, is_upper=check.is_upper)
     return check.judgement is not Judgement.BAD, check.judgement is not Judgement.USABLE, _is_total(check), -miss
-
-
-def regrade_with_limits(
-    verdict: Verdict,
-    limits: Mapping[LimitedQuantity, float],
-    *,
-    fwhm_arcsec: float | None,
-    zenith_arcsec: float | None = None,
-) -> Verdict:
-    """Return the verdict on the same exposure with the limits of a request.
-
-    Parameters
-    ----------
-    fwhm_arcsec, zenith_arcsec
-        The delivered FWHM, and the FWHM at the zenith for a verdict that has no check of it.
-    """
-    if not limits or not verdict.checks:
-        return verdict
-
-    checks = _replace_limits(verdict.checks, limits, zenith_arcsec or fwhm_arcsec)
-    causes = list(verdict.causes)
-    if LimitedQuantity.IMAGE_QUALITY in limits:
-        causes = [_reset_seeing(cause) for cause in causes]
-
-    decided = decide_verdict(
-        checks, causes, fwhm_arcsec=fwhm_arcsec, not_measured=verdict.not_measured, declared=limits.keys()
-    )
-    if decided.judgement is Judgement.BAD and not decided.causes_to_correct:
-        return decided.model_copy(update={"advice": MISSED_LIMIT_ADVICE})
-    return decided
-
-
-def _replace_limits(
-    site_checks: Sequence[Check], limits: Mapping[LimitedQuantity, float], fwhm_arcsec: float | None
-) -> list[Check]:
-    """Return the checks with the limits of a request in place of the site's."""
-    checks = {check.requirement: check for check in site_checks}
-
-    # If a request sets its own limit on a quantity that missed the site's, that loss is declared as acceptable.
-    total = checks.pop(LimitedQuantity.EFFECTIVE_TIME, None)
-    accepts_a_loss = any(checks[name].judgement.is_miss for name in limits.keys() & checks.keys())
-    if total is not None and (LimitedQuantity.EFFECTIVE_TIME in limits or not accepts_a_loss):
-        checks[LimitedQuantity.EFFECTIVE_TIME] = total
-
-    for name, limit in limits.items():
-        value = baseline = None
-        if name in checks:
-            value = checks[name].value
-            baseline = checks[name].baseline
-        elif name is LimitedQuantity.IMAGE_QUALITY:
-            value = fwhm_arcsec
-        checks[name] = make_check(name, value, limit, REQUEST_LIMIT_SOURCE, baseline=baseline)
-    return list(checks.values())
-
-
-def _reset_seeing(cause: Cause) -> Cause:
-    """Return a cause for a new limit on the FWHM. Seeing is significant only relative to such a limit."""
-    if cause.kind is CauseKind.ATMOSPHERE:
-        return cause.model_copy(update={"is_significant": False})
-    return cause
 
 
 def list_warnings(verdict: Verdict) -> list[Cause]:

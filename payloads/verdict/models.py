@@ -12,6 +12,9 @@ from rapid.documents import FrozenModel
 
 __all__ = ["Cause", "CauseKind", "Evidence"]
 
+OPEN_SIDE_LABEL = "Side of the best focus"
+"""The evidence that says whether a sweep must be extended to higher or to lower positions."""
+
 _UNLISTED_MESSAGE = Message("")
 _KINDS = frozenset(CauseKind)
 
@@ -100,7 +103,9 @@ class Cause(FrozenModel):
         names = self.components if code == Advice.REPORT_AMPLIFIERS.code else ()
         focus = next((item for item in self.evidence if item.unit in FOCUS_UNITS), None)
         if focus is None or code not in {Advice.MOVE_HEXAPOD.code, Advice.SET_FOCUSER.code}:
-            return Action(code=code, text=self.advice, names=names)
+            direction = next((item.value for item in self.evidence if item.what == OPEN_SIDE_LABEL), "")
+            can_wait = self.message.action is Advice.SWEEP_FOCUS_AT_BREAK
+            return Action(code=code, text=self.advice, names=names, direction=direction, can_wait=can_wait)
 
         # The evidence for a move is the offset that it removes.
         value = -float(focus.value) if code == Advice.MOVE_HEXAPOD.code else float(focus.value)

@@ -5,7 +5,7 @@ its processing request take precedence over all entries.
 """
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from fnmatch import fnmatchcase
 from operator import not_
 from pathlib import Path
@@ -117,7 +117,9 @@ class Requirement(FiniteFrozenModel):
         elif self.min_px or self.moon_margin:
             raise ValueError("`min_px` and `moon_margin` do not apply to a metric")
         elif not CALIBRATION_TYPES.isdisjoint(self.image_types):
-            raise ValueError("requirements apply to exposures of the sky; calibrations have the setting `thresholds`")
+            raise ValueError(
+                "requirements apply to exposures of the sky; for calibrations, write an alert rule, or set `thresholds` for a built-in test"
+            )
         return self
 
     @property
@@ -233,6 +235,13 @@ class Requirements(FiniteFrozenModel):
             requirements=entries, dark_sky_e_s=skies, thresholds=site_requirements.thresholds, goals=goals
         )
 
+    def overridden_by(self, entries: Sequence[Requirement]) -> "Requirements":
+        """Return these requirements with those of a request. One without conditions replaces all on its quantity."""
+        conditions = {"cameras", "bands", "image_types", "programs", "targets"}
+        replaced = {entry.require for entry in entries if conditions.isdisjoint(entry.model_fields_set)}
+        kept = tuple(entry for entry in self.requirements if entry.require not in replaced)
+        return self.model_copy(update={"requirements": (*kept, *entries)}) if entries else self
+
     def select_goals(self, camera: str) -> list[Goal]:
         """Return a camera's goals. The last entry for each quantity counts, so a site's replaces a packaged one."""
         goals = {entry.require: entry for entry in self.goals if not entry.cameras or camera in entry.cameras}
@@ -310,19 +319,25 @@ def load_requirements(path: Path | None = None) -> Requirements:
     return requirements if path is None else requirements.with_site_requirements(_FILES.read(path))
 
 
-def _complete_entry(entry: Any, path: Path) -> Any:
+def _complete_entry(entry: Any, source: str) -> Any:
     """Return an entry of a file with the fields that it may leave out, and with ``fwhm`` under its stored name."""
     if not isinstance(entry, dict):
         return entry
     is_fwhm = str(entry.get("require")).lower() == "fwhm"
-    return {"reason": DEFAULT_REASON, "source": path.name} | entry | ({"require": "image_quality"} if is_fwhm else {})
+    return {"reason": DEFAULT_REASON, "source": source} | entry | ({"require": "image_quality"} if is_fwhm else {})
+
+
+def read_request_entries(entries: Iterable[Any]) -> tuple[Requirement, ...]:
+    """Return the limits of a request, which have the form of those in a file. Raises pydantic's `ValidationError`."""
+    document = {"requirements": [_complete_entry(entry, "the request") for entry in entries]}
+    return Requirements.model_validate(document, context=FILE_CONTEXT).requirements
 
 
 def read_requirements(path: Path) -> Requirements:
     """Return the entries of a file. Raises `ConfigurationError`, naming file and entry, for a mistake."""
     document = read_yaml(path, model=Requirements, field="requirements", max_bytes=MAX_FILE_BYTES)
     if isinstance(document, dict) and isinstance(entries := document.get("requirements"), list):
-        document["requirements"] = [_complete_entry(entry, path) for entry in entries]
+        document["requirements"] = [_complete_entry(entry, path.name) for entry in entries]
     try:
         requirements = Requirements.model_validate(document, context=FILE_CONTEXT)
     except ValidationError as error:

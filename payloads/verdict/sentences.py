@@ -83,7 +83,8 @@ def describe_miss(check: Check, fwhm: float | None, *, is_declared: bool) -> str
     if check.is_on_metric:
         title = describe(check.requirement).title
         measured, limit = check.format_number(check.value or 0.0), check.format_number(check.limit)
-        return f"{title} {measured} ({'your limit' if is_declared else 'limit'} {limit})."
+        kind = "minimum" if (check.value or 0.0) < check.limit else "limit"
+        return f"{title} {measured} ({'your ' if is_declared else ''}{kind} {limit})."
 
     quantity, value = LimitedQuantity(check.requirement), check.value or 0.0
     is_fwhm = quantity is LimitedQuantity.IMAGE_QUALITY

@@ -310,7 +310,7 @@ class Verdict(FrozenModel):
     @property
     def actions(self) -> tuple[Action, ...]:
         """The actions for all reported causes with their codes and values, each of them once."""
-        reported = [cause.action for cause in self.causes_to_correct]
+        reported = list(map(self._find_action, self.causes_to_correct))
         if self.advice and not any(reported[:1]):  # The advice is about the header or a limit.
             reported.insert(0, Action(code=self.main_cause or "other", text=self.advice))
 
@@ -319,6 +319,13 @@ class Verdict(FrozenModel):
             if action and not any(map(action.repeats, actions)):
                 actions.append(action)
         return tuple(actions)
+
+    def _find_action(self, cause: Cause) -> Action | None:
+        """Return the action of a cause. That for a site's limit says at which end of its range the metric is."""
+        missed = [check for check in self.checks if check.requirement == cause.variant and check.judgement.is_miss]
+        if cause.action is None or cause.kind is not CauseKind.SITE_LIMIT or not missed:
+            return cause.action
+        return cause.action.model_copy(update={"direction": "lower" if missed[0].is_upper else "higher"})
 
     @property
     def all_advice(self) -> str:
@@ -354,6 +361,10 @@ class ExposureVerdict(Verdict):
     image_type: str
     version: int = Field(description="Version of the summary, from 1; later ones have more results.")
     kept_note: str = Field(default="", description="Why it rests on an earlier result; usually empty.")
+    current_grade: Judgement | None = Field(
+        default=None,
+        description="The grade that counts now: an observer's, or that with hindsight and the present limits.",
+    )
 
 
 def capitalise(text: str) -> str:

@@ -376,12 +376,12 @@ def _make_problem(
         sentence = f"{rule.name.replace('_', ' ').capitalize()}: {rule.quantity} {state}{exposure_phrase}."
 
     is_recovering = rule.is_clear(unresolved_readings[-1].value)
-    advice = exposure.actions if exposure and rule.formula and "{detail}" in rule.message else ()
+    advice = exposure.orders if exposure and rule.is_on_verdict else []
     if advice and exposure and not is_recovering and _is_superseded(exposure, exposures):
         sentence = recall_advice(sentence, join_actions(advice))
-        advice = ()
+        advice = []
 
-    orders = [Order(**dict(advised)) for advised in advice]
+    orders = list(advice)
     if rule.action:
         orders.append(Order(code=rule.name, text=rule.action))
     action = join_actions(orders)

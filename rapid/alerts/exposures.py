@@ -1,6 +1,6 @@
 """The newest exposures as alert rules see them, and the check whether the next one is late."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime, timedelta
 from functools import cached_property
@@ -19,7 +19,7 @@ from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day
 from rapid.definitions.exposure.purpose import find_purpose
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import as_utc, tai_to_utc
-from rapid.stores.alerts.models import MAX_READINGS, Alert, Reading
+from rapid.stores.alerts.models import MAX_READINGS, Alert, Order, Reading
 from rapid.stores.results.models import DetectorState, ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -132,6 +132,16 @@ class AlertExposure:
     def clock_epoch(self) -> int:
         """The epoch of the camera's clock; see `ArrivalStamp`."""
         return self.stamp.clock_epoch if self.stamp else 0
+
+    @property
+    def orders(self) -> list[Order]:
+        """Its actions, with the time at which it began by our clock."""
+        exposed_at = self.taken_at - timedelta(seconds=StoredMetadata(self.values).exposure_time_s or 0.0)
+        return [Order(**dict(action), exposed_at=exposed_at) for action in self.actions]
+
+    def list_acknowledged(self, alerts: Sequence[Alert]) -> list[Order]:
+        """Return those of its orders that somebody has acknowledged in one of the firing alerts."""
+        return [order for order in self.orders if any(alert.covers(order, self.exposure_id) for alert in alerts)]
 
     @property
     def is_defocused(self) -> bool:

@@ -313,6 +313,11 @@ class AlertRule(FrozenModel):
         ]
 
     @property
+    def is_on_verdict(self) -> bool:
+        """Whether its message tells the verdict of an exposure, and so has that verdict's actions."""
+        return bool(self.formula) and "detail" in PLACEHOLDER.findall(self.message)
+
+    @property
     def quantity(self) -> str:
         """The name of its values."""
         if self.telemetry is not None:

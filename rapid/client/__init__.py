@@ -11,6 +11,8 @@ reads instead of polling. For the data of the web display as tables, see `rapid.
 """
 
 import getpass
+import math
+import os
 import time
 import uuid
 from collections.abc import AsyncIterator, Iterable, Iterator, Mapping
@@ -28,12 +30,12 @@ from rapid.board.requests.reading import read_spec
 from rapid.board.requests.selection import KINDS
 from rapid.board.requests.store import AsyncRequestQueue, RequestQueue
 from rapid.board.requests.time_span import LAST_HALF_HOUR
+from rapid.client.verdicts import find_verdict, identify_files
 from rapid.errors import BadRequestError, NotFoundError, RapidError
 from rapid.job_queue.connection import AsyncConnection, BlockingConnection
 from rapid.job_queue.marked_positions import MarkedPosition, wait_for_position
 from rapid.job_queue.operation import AsyncClient, AsyncSession, BlockingClient, BlockingSession, operation
 from rapid.job_queue.redis_operation import Command, RedisOperation, with_retries
-from rapid.job_queue.verdicts import wait_for_verdict
 
 __all__ = [
     "AmpTest",
@@ -170,6 +172,14 @@ def _extract_answer(record: RequestRecord, timeout_s: float) -> RequestAnswer:
     return record.answer
 
 
+def _read_exposure(exposure: int | str | os.PathLike[str] | None) -> int | str | None:
+    """Return the id of an exposure if its name has that, and otherwise the name."""
+    if not isinstance(exposure, str | os.PathLike):
+        return None if exposure is None else int(exposure)
+    exposure_id = read_range(os.fspath(exposure))
+    return exposure_id if isinstance(exposure_id, int) else os.fspath(exposure)
+
+
 def _read_exposure_id(exposure: int | str | None) -> int | None:
     if not isinstance(exposure, str):
         return exposure
@@ -208,8 +218,8 @@ class _RequestOperations:
         return RequestCommands.read(self._requests, self.ticket)
 
     @operation
-    def wait(self, timeout_s: float = 600.0) -> RedisOperation[RequestAnswer]:
-        """Wait for the answer.
+    def wait(self, timeout_s: float | None = 600.0) -> RedisOperation[RequestAnswer]:
+        """Wait for the answer; without a timeout if that is None.
 
         Raises
         ------
@@ -219,6 +229,7 @@ class _RequestOperations:
             Raised, as a `TimeoutError`, if the request has not ended in time. It continues, and the message says if no
             head has accepted it.
         """
+        timeout_s = math.inf if timeout_s is None else timeout_s
         record = yield from with_retries(
             RequestCommands.wait(self._requests, self.ticket, timeout_s=timeout_s), timeout_s
         )
@@ -321,24 +332,24 @@ class _Client:
 
     @operation
     def next_verdict(
-        self, exposure_id: int | str | None = None, *, timeout_s: float = 600.0
+        self, exposure_id: int | str | os.PathLike[str] | None = None, *, timeout_s: float | None = 600.0
     ) -> RedisOperation[ExposureVerdict]:
-        """Wait for the verdict (quality grade) on the next exposure, or for the newest one on a given exposure.
+        """Wait for the night's own verdict (quality grade) on the next exposure, or on one given by its id or its file.
 
-        An exposure that is retaken under the same id does not count as the next one. A provisional verdict, for which
-        CCDs are still missing, is returned only at the timeout.
+        A given exposure may be of any age. One that is retaken under the same id does not count as the next one. A
+        provisional verdict, for which CCDs are still missing, is returned only at the timeout, which None removes.
 
         Raises
         ------
         NoAnswerError
             Raised, as a `TimeoutError`, if there is none in time.
         """
-        exposure_id = _read_exposure_id(exposure_id)
-        verdict = yield from with_retries(
-            wait_for_verdict(self._request_commands.prefix, exposure_id, timeout_s=timeout_s), timeout_s
-        )
+        timeout_s = math.inf if timeout_s is None else timeout_s
+        exposure = _read_exposure(exposure_id)
+        search = find_verdict(self._request_commands, exposure, by=self._author, timeout_s=timeout_s)
+        verdict = yield from with_retries(search, timeout_s)
         if verdict is None:
-            raise NoAnswerError(f"no verdict within {timeout_s:g} s", exposure_id=exposure_id)
+            raise NoAnswerError(f"no verdict within {timeout_s:g} s", exposure_id=exposure)
         return verdict
 
     @operation
@@ -362,6 +373,10 @@ class _Client:
 
     next_place = next_position  # the former name
 
+    def _make_spec(self, fields: Mapping[str, Any]) -> RedisOperation[RequestSpec]:
+        exposures = yield from identify_files(self._request_commands, fields.get("exposures"), by=self._author)
+        return make_spec(**{**fields, "exposures": exposures})
+
     def _submit(self, spec: RequestSpec, accept_s: float) -> RedisOperation[str]:
         # Ping the server first, to fail quickly on a wrong address. If it is reachable but out of memory, the
         # submission is retried until the request's deadline.
@@ -384,7 +399,7 @@ class RapidClient(_Client, BlockingSession):
     redis_url
         URL of the Redis server.
     camera
-        Name of the camera, without regard to case.
+        Name of the camera. That of a site's own camera needs its exact case.
     by
         Author of the requests; default: the user's name.
     outage_s
@@ -397,7 +412,7 @@ class RapidClient(_Client, BlockingSession):
         _Client.__init__(self, self._requests, by)
 
     def request(self, *, accept_s: float = ACCEPT_S, **fields: Any) -> Request:
-        """Submit a request; see `make_spec` for the fields.
+        """Submit a request; see `make_spec` for the fields. ``exposures`` may also have the names of files.
 
         Parameters
         ----------
@@ -412,7 +427,7 @@ class RapidClient(_Client, BlockingSession):
         RequestNotDoneError
             Raised if it was refused.
         """
-        return self.submit(make_spec(**fields), accept_s=accept_s)
+        return self.submit(self._connection.run(self._make_spec(fields)), accept_s=accept_s)
 
     def submit(self, spec: RequestSpec, *, accept_s: float = ACCEPT_S) -> Request:
         """Submit a complete `RequestSpec`. The other parameters and the errors are those of `request`."""
@@ -440,7 +455,7 @@ class AsyncRapidClient(_Client, AsyncSession):
 
     async def request(self, *, accept_s: float = ACCEPT_S, **fields: Any) -> AsyncRequest:
         """See `RapidClient.request`."""
-        return await self.submit(make_spec(**fields), accept_s=accept_s)
+        return await self.submit(await self._connection.run(self._make_spec(fields)), accept_s=accept_s)
 
     async def submit(self, spec: RequestSpec, *, accept_s: float = ACCEPT_S) -> AsyncRequest:
         """See `RapidClient.submit`."""

@@ -7,7 +7,8 @@ from pydantic import ValidationError
 from payloads.verdict.verdict import ExposureVerdict
 from rapid.base.text.stored_records import read_record
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
-from rapid.job_queue.models import BatchKey, Event, EventKind
+from rapid.documents import from_attributes
+from rapid.job_queue.models import PROMPT, BatchKey, Event, EventKind
 from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs, follow_stream, read_newest_id
 from rapid.job_queue.replies import decode_events
 from rapid.stores.results.models import ExposureSummary
@@ -22,38 +23,51 @@ MAX_EARLIER_VERDICT_AGE_MS = 600_000
 def make_revision_data(summary: ExposureSummary) -> dict[str, object]:
     """Return the data of the event ``products_added`` for a stored summary whose verdict may have been made again."""
     verdict = None if summary.verdict is None else summary.verdict.to_stored()
-    data = {"version": summary.version, "products": {}, "image_type": summary.image_type, "verdict": verdict}
+    data: dict[str, object] = {
+        "version": summary.version,
+        "products": {},
+        "image_type": summary.image_type,
+        "verdict": verdict,
+    }
+    data["actions"] = [action.model_dump(mode="json") for action in summary.verdict.actions] if summary.verdict else []
     return data | ({"kept_note": summary.kept_note} if summary.kept_note else {})
 
 
+def make_exposure_verdict(summary: ExposureSummary) -> ExposureVerdict:
+    """Return the verdict of a summary that has one, with its exposure."""
+    fields = {name: getattr(summary, name) for name in ("image_type", "version", "kept_note")}
+    return from_attributes(ExposureVerdict, summary.verdict, exposure_id=summary.exposure, **fields)
+
+
 def get_verdict(event: Event) -> ExposureVerdict | None:
-    """Return the verdict of a new summary; None for another event, or if this release cannot read the verdict."""
+    """Return the verdict of a new summary of the night's own processing; None for any other event."""
     return _get_new_or_revised_verdict(event) if event.kind is EventKind.SUMMARY_READY else None
 
 
 def _get_new_or_revised_verdict(event: Event) -> ExposureVerdict | None:
     has_verdict = event.kind in {EventKind.SUMMARY_READY, EventKind.PRODUCTS_ADDED}
     verdict_fields = event.data.get("verdict") if has_verdict else None
-    if not verdict_fields or event.exposure_id is None:
+    if not verdict_fields or not (event.batch_id or "").startswith(f"{PROMPT}."):
         return None
     identity = {name: event.data[name] for name in event.data.keys() & {"image_type", "version", "kept_note"}}
+    identity |= {"exposure_id": event.exposure_id, "current_grade": verdict_fields.get("judgement")}
     try:
-        return read_record(ExposureVerdict, verdict_fields | identity | {"exposure_id": event.exposure_id})
+        return read_record(ExposureVerdict, verdict_fields | identity)
     except ValidationError:
         return None
 
 
 def wait_for_verdict(
-    prefix: str, exposure_id: int | None, *, timeout_s: float
+    prefix: str, exposure_id: int | None, *, timeout_s: float, after_id: str | None = None
 ) -> RedisOperation[ExposureVerdict | None]:
     """Return the verdict on an exposure, or on the next one, and wait for it if necessary.
 
     Of several versions, the newest is returned. A provisional verdict, for which detectors are still missing, is returned
-    only after the timeout. The result is None if there is no verdict by then.
+    only after the timeout. The result is None if there is no verdict by then. With ``after_id``, earlier events are ignored.
     """
     deadline = time.monotonic() + timeout_s
     newest: ExposureVerdict | None = None
-    last_event_id = "0" if exposure_id is not None else (yield from read_newest_id(f"{prefix}events"))
+    last_event_id = after_id or ("0" if exposure_id is not None else (yield from read_newest_id(f"{prefix}events")))
     is_final = False
     while True:
         wait_s = 0.0 if is_final else max(deadline - time.monotonic(), 0.0)

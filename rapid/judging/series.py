@@ -53,12 +53,13 @@ class SeriesJudge:
 
         The ``unit_factors`` convert its metrics to the units of the features.
         """
-        history = self.store.history(summary, features, with_hindsight=self._with_hindsight)
+        in_night = self.store.place_in_night(summary)
+        history = self.store.history(in_night, features, with_hindsight=self._with_hindsight)
         metrics = convert_units(collect_metrics(summary, self._limited_metrics, self._results), unit_factors)
         verdict = judge_features(features, history, self._requirements, metrics)
 
         if self._with_hindsight and list_warnings(verdict):
-            live = judge_features(features, self.store.history(summary, features), self._requirements, metrics)
+            live = judge_features(features, self.store.history(in_night, features), self._requirements, metrics)
             verdict = drop_late_warnings(verdict, live)
         return self._follow(verdict, features.setup.begin)
 

@@ -21,7 +21,7 @@ from payloads.verdict.features.units import convert_to_camera, with_gain_of_came
 from payloads.verdict.grades import SEVERITY
 from payloads.verdict.identity_cache import cache_by_identity
 from payloads.verdict.judge import choose_judge, is_judged_by_features, select_science
-from payloads.verdict.requirements import Requirement, Requirements
+from payloads.verdict.requirements import Requirement, Requirements, read_request_entries
 from payloads.verdict.table import ExposureTable
 from payloads.verdict.verdict import UnmeasuredCode, Verdict
 from rapid.definitions.camera.models import Camera
@@ -92,11 +92,13 @@ def judge_summary(
         Raised if the requirements are not valid. The message names the file and the entry.
     """
     camera, limits = camera or load_camera(summary.camera), ObserverLimitStore(results.engine)
-    loaded_requirements = limits.read_requirements(summary.camera, summary.day_obs, requirements)
+    loaded_requirements = _add_own_limits(
+        limits.read_requirements(summary.camera, summary.day_obs, requirements), summary
+    )
     series = SeriesJudge(
         results.engine,
         loaded_requirements,
-        read_stored=lambda: _read_earlier_summaries(summary, store, results),
+        read_stored=lambda: _read_earlier_summaries(store.place_in_night(summary), store, results),
     )
     store = series.store
     if not is_judged_by_features(summary, camera):
@@ -119,6 +121,11 @@ def judge_summary(
     return verdict
 
 
+def _add_own_limits(requirements: Requirements, summary: ExposureSummary) -> Requirements:
+    """Return the requirements with the entries of the request for which a summary was made."""
+    return requirements.overridden_by(read_request_entries(summary.control.get("requirement_entries", ())))
+
+
 def measure_features(
     summary: ExposureSummary,
     found: Iterable[DetectorResult],
@@ -136,7 +143,8 @@ def measure_features(
     if any(result.has_expired_details for result in found) and (stored := store.get(summary)):
         return stored
 
-    table, setup = ExposureTable(store.references_tonight(summary)), read_setup(summary, camera)
+    in_night = store.place_in_night(summary)
+    table, setup = ExposureTable(store.references_tonight(in_night)), read_setup(summary, camera)
     tonight = table.select(table.is_valid)
     extract = choose_judge(summary, camera).extract or extract_features
     features = extract(
@@ -146,16 +154,16 @@ def measure_features(
         requirements,
         auxiliary={
             name: value
-            for other in results.summaries_of_other_pipelines(summary)
+            for other in results.summaries_of_other_pipelines(summary) or results.summaries_of_other_pipelines(in_night)
             for name, value in other.metrics.items()
             if name.startswith(AUXILIARY_PREFIXES)
         },
-        references=_find_references(summary, setup, tonight, results, store),
-        other_filter=_find_same_sky_in_other_filter(summary, setup, tonight, results),
+        references=_find_references(in_night, setup, tonight, results, store),
+        other_filter=_find_same_sky_in_other_filter(in_night, setup, tonight, results),
         earlier=tonight,
         late_detectors=_find_late_detectors(summary, _read_earlier_summaries(summary, store, results)),
     )
-    return _complete(features, summary, store, requirements)
+    return _complete(features, in_night, store, requirements)
 
 
 def _complete(
@@ -262,7 +270,9 @@ def judge_with_hindsight(
     """
     for (name, day_obs), night in groupby(summaries, attrgetter("camera", "day_obs")):
         in_force = ObserverLimitStore(results.engine).read_requirements(name, day_obs, requirements, trial=trial)
-        yield from _judge_night(list(night), SeriesJudge(results.engine, in_force, with_hindsight=True), camera)
+        of_night = list(night)
+        series = SeriesJudge(results.engine, _add_own_limits(in_force, of_night[0]), with_hindsight=True)
+        yield from _judge_night(of_night, series, camera)
 
 
 def _judge_night(

@@ -201,6 +201,7 @@ async def _run_head(
             gaia=_open_gaia_cache(settings),
             make_cleanup=lambda results: _make_cleanup(settings, camera, results),
             thresholds=check_thresholds(settings),
+            requirements=settings.requirements and settings.requirements.absolute(),
             raws=settings.raws,
             listing=open_listing(settings.raws, camera, ingest_run=settings.ingest_run, results=results),
             analyses=AnalysisSettings(

@@ -10,6 +10,7 @@ from rapid.base.runtime.offline import keep_astropy_offline
 from rapid.base.runtime.process_start import begin_startup, end_startup
 from rapid.base.runtime.progress import describe_failure
 from rapid.worker.definitions import describe_definitions
+from rapid.worker.registry import resolved_hash
 
 if __name__ == "__main__":
     begin_startup()
@@ -126,6 +127,7 @@ class ChildWorker:
                 pipelines.append(load_pipeline(name))
                 for payload in self.runner.get_payloads(pipelines[-1]):
                     getattr(payload, "warm_up", lambda: None)()
+                reply.definitions[f"settings of {name}"] = resolved_hash(pipelines[-1])
             except Exception as error:  # noqa: BLE001 - a payload may raise anything, and other pipelines may work
                 reply.build_errors[name] = f"it cannot build the pipeline {name}: {describe_failure(error)}"
                 log.warning("pipeline cannot be built", pipeline=name, error=describe_failure(error))
@@ -133,7 +135,7 @@ class ChildWorker:
         if settings.camera is not None:
             with contextlib.suppress(RapidError):
                 camera = load_camera(settings.camera)
-                reply.definitions = {} if settings.is_temporary else describe_definitions(camera, pipelines)
+                reply.definitions |= {} if settings.is_temporary else describe_definitions(camera, pipelines)
         return reply
 
 

@@ -18,20 +18,45 @@ def test_a_shared_document_has_no_field_or_value_that_earlier_releases_refuse(do
         if name == "LimitedQuantity":  # Only a user's request can name a new one, and an old head refuses just that.
             continue
         if name == "ExposureVerdict":  # The note lies beside the verdict in an event, of which readers pick known keys.
-            words.discard("kept_note")
+            words -= {"kept_note", "current_grade"}
+        if name == "ExposureAnswer":  # The test of a stored answer checks where these are.
+            words -= {"actions", "current_grade"}
+        if name in {"RequestAnswer", "Selection"}:  # The next test checks that it is packed.
+            words.discard("verdict")
         refused = words - accepted.get(name, words)
         assert not refused, f"{name}: put {refused} where earlier releases accept it, such as metrics, info or evidence"
 
 
-def test_a_stored_request_for_an_analysis_has_known_fields_and_comes_back_exactly():
-    facts = {"request_id": "1-0", "camera": "LSSTCam", "state": "done"}
-    analysis = RequestRecord(
-        **facts,
-        spec={"select": {"time": ["1h", "now"]}, "analysis": "mount_jitter"},
-        answer={"is_complete": True, "analysis": {"text": "Calm."}},
+@pytest.mark.parametrize(
+    ("spec", "answer"),
+    [
+        ({"select": {"time": ["1h", "now"]}, "analysis": "mount_jitter"}, {"analysis": {"text": "Calm."}}),
+        (
+            {"select": {"verdict": "M67_1.fits"}},
+            {"verdict": {"judgement": "good", "exposure_id": 2026112000012, "image_type": "science", "version": 1}},
+        ),
+    ],
+)
+def test_a_stored_request_of_a_new_kind_has_known_fields_and_comes_back_exactly(spec, answer):
+    record = RequestRecord(
+        request_id="1-0", camera="LSSTCam", state="done", spec=spec, answer={"is_complete": True, **answer}
     )
-    assert set(analysis.to_stored()) <= read_accepted()["RequestRecord"]
-    assert RequestRecord.model_validate_json(json.dumps(analysis.to_stored())) == analysis
+    assert set(record.to_stored()) <= read_accepted()["RequestRecord"] - {"spec", "answer"}
+    assert RequestRecord.model_validate_json(json.dumps(record.to_stored())) == record
+
+
+def test_a_stored_answer_has_known_fields_and_comes_back_exactly():
+    exposure = {"exposure_id": 2026112000012, "pipeline": "quicklook", "run": "prompt", "is_complete": True}
+    exposure |= {"n_finished": 1, "n_expected": 1, "current_grade": "bad", "actions": [{"code": "x", "text": "Do."}]}
+    facts = {
+        "request_id": "1-0",
+        "camera": "LSSTCam",
+        "state": "done",
+        "spec": {"select": {"exposures": [2026112000012]}},
+    }
+    record = RequestRecord(**facts, answer={"is_complete": True, "exposures": [exposure]})
+    assert set(record.to_stored()["answer"]["exposures"][0]) <= read_accepted()["ExposureAnswer"]
+    assert RequestRecord.model_validate_json(json.dumps(record.to_stored())) == record
 
 
 def test_a_stored_verdict_has_only_fields_that_earlier_releases_know():

@@ -10,7 +10,7 @@ from payloads.verdict.causes import CauseKind
 from payloads.verdict.features.blur_budget import GAUSSIAN_KURTOSIS
 from payloads.verdict.features.models import RegionKind
 from payloads.verdict.grades import Factor
-from payloads.verdict.models import Evidence
+from payloads.verdict.models import OPEN_SIDE_LABEL, Evidence
 from payloads.verdict.rules.blurs import describe_blur, describe_contribution, describe_widening
 from payloads.verdict.rules.finding import Finding, make_evidence, make_percentage, rule
 from payloads.verdict.signals import Signals
@@ -163,6 +163,8 @@ def find_deliberate_defocus(signals: Signals) -> Finding | None:
         variant = "sweep_short"
     else:
         variant = "sweep_open"
+    if variant in {"sweep_short", "sweep_open"} and sweep.open_side in {"higher", "lower"}:
+        evidence.append(Evidence(what=OPEN_SIDE_LABEL, value=sweep.open_side))
     return Finding(variant, evidence, values)
 
 

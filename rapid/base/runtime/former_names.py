@@ -116,6 +116,7 @@ FORMER_NAMES = {
         "why_no_answer": "explain_timeout",
         "wait_for_place": "rapid.job_queue.marked_positions:wait_for_position",
         "MarkedPlace": "rapid.job_queue.marked_positions:MarkedPosition",
+        "wait_for_verdict": "rapid.job_queue.verdicts:wait_for_verdict",
         "patiently": "rapid.job_queue.redis_operation:with_retries",
         "Talk": "rapid.job_queue.redis_operation:RedisOperation",
     },

@@ -2,7 +2,7 @@
 
 from pydantic import Field
 
-from payloads.verdict.verdict import Verdict
+from payloads.verdict.verdict import Action, ExposureVerdict, Judgement, Verdict
 from rapid.board.requests.calib_actions import CalibStatus
 from rapid.board.requests.campaigns import CampaignAnswer
 from rapid.board.requests.completion import MissingInputs
@@ -21,6 +21,11 @@ class ExposureAnswer(RequestModel):
     is_complete: bool
     metrics: dict[str, Scalar] = Field(default_factory=dict)
     verdict: Verdict | None = Field(default=None, description="Whether the exposure is good; None without a verdict.")
+    actions: tuple[Action, ...] = Field(default=(), description="The verdict's actions, with their codes and values.")
+    current_grade: Judgement | None = Field(
+        default=None,
+        description="The grade that counts now: an observer's, or that with hindsight and the present limits.",
+    )
     products: dict[str, str] = Field(
         default_factory=dict, description="Keys of its output files in the products store, by kind."
     )
@@ -97,4 +102,5 @@ class RequestAnswer(RequestModel):
     redo: RedoAnswer | None = None
     campaign: CampaignAnswer | None = None
     analysis: AnalysisAnswer | None = added_field("The report of an analysis.")
+    verdict: ExposureVerdict | None = added_field("The verdict that was looked up.")
     notes: tuple[str, ...] = ()

@@ -10,6 +10,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from payloads.analyses import analysis_names
+from payloads.verdict.requirements import Requirements, read_request_entries
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.typed_values import find_misreading
 from rapid.base.text.validation_errors import locate_first_error
@@ -112,6 +113,21 @@ def _check_last_step_setting(pipeline: Pipeline, pipeline_settings: Mapping[str,
             )
 
 
+def _check_requirements(spec: RequestSpec) -> None:
+    if isinstance(spec.requirements, dict):
+        for name, limit in spec.requirements.items():
+            try:
+                name.check_limit(limit)
+            except ValueError as error:
+                raise BadRequestError(f"requirements.{name.value}", str(error)) from error
+        return
+
+    try:
+        read_request_entries(spec.requirements)
+    except ValidationError as error:
+        raise BadRequestError(*locate_first_error(error, Requirements)) from error
+
+
 def _check_selection(spec: RequestSpec) -> None:
     """Refuse impossible exposure ids and misspelled metrics. A resumed campaign is not checked again."""
     campaign = spec.select.campaign
@@ -173,11 +189,7 @@ def check_spec(
         _check_analysis(spec.analysis, spec.config)
         return None
     _check_selection(spec)
-    for name, limit in spec.requirements.items():
-        try:
-            name.check_limit(limit)
-        except ValueError as error:
-            raise BadRequestError(f"requirements.{name.value}", str(error)) from error
+    _check_requirements(spec)
     detectors = resolve_detectors(spec.detectors, camera, saved_patterns=saved_patterns)
     if spec.pipeline is not None:
         try:

@@ -334,7 +334,7 @@ class RequestCommands:
             counter,
             " ".join(record.tickets),
             " ".join(dealt_with),
-            *([_encode_answer(record)] if record.has_added_fields else []),
+            *([_encode_answer(record)] if record.has_added_fields or record.answer else []),
         )
         return int(now_ms)
 
@@ -408,8 +408,8 @@ def _encode_record(record: RequestRecord) -> str:
 
 
 def _encode_answer(record: RequestRecord) -> str:
-    """Return a record as JSON for its sender, whose release supports this kind of request."""
-    return record.model_dump_json() if record.has_added_fields else _encode_record(record)
+    """Return a record as JSON with every field in its place, for plain Redis clients."""
+    return record.model_dump_json()
 
 
 def _decode_record(text: bytes) -> RequestRecord:

@@ -11,7 +11,7 @@ import json
 from enum import StrEnum
 from typing import Annotated, Any, Literal
 
-from pydantic import Field, model_validator
+from pydantic import BeforeValidator, Discriminator, Field, Tag, model_validator
 
 from payloads.verdict.verdict import LimitedQuantity
 from rapid.base.text.stored_records import dump_record
@@ -19,7 +19,7 @@ from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.completion import OnMissing
 from rapid.board.requests.message import RequestModel, added_field
 from rapid.board.requests.selection import FIELDS_OF_KINDS, Selection
-from rapid.board.requests.spellings import read_work
+from rapid.board.requests.spellings import read_requirements, read_work
 from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.models import CALIB_BUILD_PREFIX
@@ -39,6 +39,9 @@ SERIES_CONFIG_KEY = "series"
 
 PACKED_JSON_KEY = "packed"
 """Key in a stored record's ``outside`` that holds the request and answer as JSON if earlier releases cannot read them."""
+
+ADDITIONS_KEY, ADDED_TO_EXPOSURES = "exposure_additions", ("actions", "current_grade")
+"""Key in a stored record's ``outside`` for the fields of its exposures that clients of version 0.8.0 would refuse."""
 
 
 class Combine(StrEnum):
@@ -88,6 +91,13 @@ Detectors = (
     | Annotated[tuple[Annotated[int | str, Field()], ...], Field(min_length=1, max_length=1000)]
 )
 
+Requirements = Annotated[
+    Annotated[dict[LimitedQuantity, Annotated[float, Field(gt=0, allow_inf_nan=False)]], Tag("")]
+    | Annotated[tuple[dict[str, Any], ...], Field(max_length=100), Tag("entries")],
+    Discriminator(lambda value: "entries" if isinstance(value, list | tuple) else ""),
+    BeforeValidator(read_requirements),
+]
+
 
 class RequestSpec(RequestModel):
     """A request, version 1 of the schema."""
@@ -128,12 +138,15 @@ class RequestSpec(RequestModel):
         default=OnMissing.ANSWER,
         description="After the arrival timeout: `answer` reports what is missing and ends the request; `process` uses what has arrived.",
     )
-    requirements: dict[LimitedQuantity, Annotated[float, Field(gt=0, allow_inf_nan=False)]] = Field(
-        default_factory=dict, description="Limits for the verdicts, instead of those of the site: {image_quality: 0.8}."
+    requirements: Requirements = Field(
+        default_factory=dict,
+        description="Limits for the verdicts, instead of those of the site: {fwhm: 0.8}, or a list of entries as in a "
+        "file of requirements.",
     )
     guaranteed: bool = Field(default=False, description="Process all their detectors, regardless of the CCD pattern.")
     reuse: bool = Field(
-        default=True, description="Use results of the normal processing if they fit the request; false processes again."
+        default=True,
+        description="Use results of the normal processing if their payloads and settings are the present ones; false processes again.",
     )
     run: str | None = Field(
         default=None,
@@ -146,6 +159,17 @@ class RequestSpec(RequestModel):
         pattern=CLIENT_KEY_PATTERN,
         description="A second request with the same key returns the first one.",
     )
+
+    @property
+    def own_limits(self) -> dict[str, Any]:
+        """Its requirements as they are stored in the ``control`` of a batch; empty without any."""
+        if isinstance(self.requirements, tuple):
+            return {"requirement_entries": list(self.requirements)} if self.requirements else {}
+        return (
+            {"requirements": {name.value: limit for name, limit in self.requirements.items()}}
+            if self.requirements
+            else {}
+        )
 
     @model_validator(mode="before")
     @classmethod
@@ -262,6 +286,9 @@ class RequestRecord(RequestModel):
         record without those details.
         """
         document = dump_record(self)
+        exposures = document["answer"]["exposures"] if self.answer else ()
+        if additions := [{name: exposure.pop(name) for name in ADDED_TO_EXPOSURES} for exposure in exposures]:
+            document["outside"][ADDITIONS_KEY] = json.dumps(additions)
         if self.has_added_fields:
             document["outside"][PACKED_JSON_KEY] = json.dumps({name: document.pop(name) for name in ("spec", "answer")})
         return document
@@ -272,7 +299,12 @@ class RequestRecord(RequestModel):
         if not isinstance(document, dict) or not isinstance(document.get("outside"), dict):
             return document
         outside = dict(document["outside"])
-        return {**document, **json.loads(outside.pop(PACKED_JSON_KEY, "{}")), "outside": outside}
+        document = {**document, **json.loads(outside.pop(PACKED_JSON_KEY, "{}")), "outside": outside}
+        additions = json.loads(outside.pop(ADDITIONS_KEY, "[]"))
+        if additions and isinstance(answer := document.get("answer"), dict):
+            exposures = [exposure | added for exposure, added in zip(answer["exposures"], additions, strict=True)]
+            document["answer"] = answer | {"exposures": exposures}
+        return document
 
 
 class RequestChange(RequestModel):

@@ -102,5 +102,5 @@ def _strip_union_branches(loc: tuple[int | str, ...]) -> list[str]:
 def _is_union_branch(part: int | str) -> bool:
     return isinstance(part, str) and (
         any(character in part for character in "[(-")
-        or part in {"ExposureRange", "int", "str", "constrained-str", "function-before"}
+        or part in {"", "entries", "ExposureRange", "int", "str", "constrained-str", "function-before"}
     )

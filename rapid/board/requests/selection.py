@@ -172,6 +172,10 @@ class Selection(RequestModel):
         TimeSpan | None,
         RequestKind("a time span", "analysis:AnalysisRequestHandler", allows=("config",), needs=("analysis",)),
     ] = added_field('Start and end for an analysis: "2026-11-21T03:00" (UTC), "30m" (ago) or "now".')
+    verdict: Annotated[
+        Annotated[str, Field(min_length=1, max_length=1000, coerce_numbers_to_str=True)] | None,
+        RequestKind("a verdict", "look_up:VerdictRequestHandler"),
+    ] = added_field("An exposure's id or file name. The night's verdict on it is looked up, and nothing is processed.")
 
     @property
     def kind(self) -> RequestKind:

@@ -54,3 +54,22 @@ def read_work(document: Any) -> Any:
     if pipeline is not None:
         return document | {"pipeline": read_pipeline_name(pipeline)}
     return document
+
+
+def read_requirements(value: Any) -> Any:
+    """Return limits by name with ``fwhm`` under its stored name, or as a list of entries if one has several fields.
+
+    Examples
+    --------
+    >>> read_requirements({"fwhm": 0.8})
+    {'image_quality': 0.8}
+    >>> read_requirements({"n_stars": {"limit": 50, "bad_limit": 20}})
+    [{'require': 'n_stars', 'limit': 50, 'bad_limit': 20}]
+    """
+    if not isinstance(value, dict):
+        return value
+    if not any(limit is None or isinstance(limit, dict) for limit in value.values()):
+        return {"image_quality" if str(name).lower() == "fwhm" else name: limit for name, limit in value.items()}
+    return [
+        {"require": name} | (limit if isinstance(limit, dict) else {"limit": limit}) for name, limit in value.items()
+    ]

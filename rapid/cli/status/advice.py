@@ -3,6 +3,7 @@
 from datetime import UTC, datetime, timedelta
 
 from payloads.verdict.verdict import Verdict, recall_advice
+from rapid.alerts.exposures import AlertExposure
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.times import as_utc
 from rapid.stores.alerts.night_state import NightState, NightStateStore
@@ -28,10 +29,10 @@ def _is_current(summary: ExposureSummary, results: ResultsStore) -> bool:
     if all(other.exposure != summary.exposure for other in newest):
         return False
 
-    for alert in AlertStore(results.engine).list_firing(summary.camera, now=now):
-        is_acknowledged = alert.problem.orders and not alert.as_shown().problem.orders
-        if is_acknowledged and alert.problem.exposure_id == summary.exposure:
-            return False
+    exposure = AlertExposure.from_summary(summary)
+    acknowledged = exposure.list_acknowledged(AlertStore(results.engine).list_firing(summary.camera, now=now))
+    if acknowledged and acknowledged == exposure.orders:
+        return False
 
     stamp = ArrivalStamp.from_info(summary.info)
     if stamp is not None and stamp.is_archival:

@@ -13,8 +13,8 @@ from rapid.display.api.routes import DayObs, ExposureId
 from rapid.display.expired_products import find_expired
 from rapid.display.live.reader import EventReader
 from rapid.documents import NoExtraFieldsModel
-from rapid.job_queue.models import EventKind
-from rapid.stores.alerts.models import Alert, Silence
+from rapid.job_queue.models import PROMPT, EventKind
+from rapid.stores.alerts.models import Alert, Order, Silence
 from rapid.stores.alerts.night_state import MAX_REASON_LENGTH, NightState, NightStateChange, NightStateStore
 from rapid.stores.alerts.silences import MAX_DURATION, SilenceStore
 from rapid.stores.alerts.store import AlertStore
@@ -94,6 +94,25 @@ def alert_routes(reader: EventReader) -> APIRouter:
             return _make_alert_list([])
         alerts = await reader.query_results(lambda: alert_store.of_night(camera, summary.day_obs))
         return _make_alert_list(list(filter(AlertExposure.from_summary(summary).is_affected_by, alerts)))
+
+    @router.get("/api/exposures/{exposure_id}/acknowledged", summary="The acknowledged actions of an exposure")
+    async def list_acknowledged_actions(exposure_id: ExposureId) -> list[Order]:
+        """Return the actions of an exposure that must not be offered, because an acknowledged one replaces them."""
+
+        def read() -> list[Order]:
+            alerts = alert_store.list_firing(camera.name, now=datetime.now(UTC))
+            summaries = {
+                one.pipeline: one
+                for one in reversed(results.summary_versions(camera.name, exposure_id))
+                if one.run == PROMPT
+            }
+            return [
+                order
+                for one in summaries.values()
+                for order in AlertExposure.from_summary(one).list_acknowledged(alerts)
+            ]
+
+        return await reader.query_results(read)
 
     @router.get("/api/alerts/{alert_id}", summary="One alert")
     async def get_alert(alert_id: AlertId) -> Alert:

@@ -4,12 +4,10 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from enum import StrEnum
 
-from payloads.measured import as_finite_float
-from payloads.verdict.decide import regrade_with_limits
-from payloads.verdict.verdict import LimitedQuantity, Verdict
 from rapid.board.requests.answers import ExposureAnswer
 from rapid.definitions.camera.models import Camera
 from rapid.head.batch_tracker import TrackedBatch
+from rapid.head.requests.grades import Grades
 from rapid.job_queue.models import BatchSpec
 from rapid.stores.results.models import SETTLED, DetectorState, ExposureSummary
 
@@ -104,27 +102,15 @@ def _find_detectors_in_final_state(summary: ExposureSummary) -> set[int]:
     return {detector for detector, status in summary.detectors.items() if status.state in SETTLED}
 
 
-def _apply_requirements(
-    summary: ExposureSummary | None, requirements: Mapping[LimitedQuantity, float]
-) -> Verdict | None:
-    """Return the verdict regraded against the request's requirements, which the prompt processing did not use."""
-    if summary is None or summary.verdict is None:
-        return None
-    fwhm, zenith_fwhm = (
-        as_finite_float(summary.metrics.get(f"psf_fwhm{suffix}_arcsec_median")) for suffix in ("", "_zenith")
-    )
-    return regrade_with_limits(summary.verdict, requirements, fwhm_arcsec=fwhm, zenith_arcsec=zenith_fwhm)
-
-
 def make_exposure_answers(
-    batches: Iterable[RequestBatch], camera: Camera, *, requirements: Mapping[LimitedQuantity, float] | None = None
+    batches: Iterable[RequestBatch], camera: Camera, *, grades: Mapping[tuple[int, str], Grades]
 ) -> tuple[tuple[ExposureAnswer, ...], tuple[str, ...]]:
     """Return the outcome of every exposure, and notes on results that are kept and metrics that are omitted.
 
     Parameters
     ----------
-    requirements
-        The request's own quality limits, against which the verdicts are regraded.
+    grades
+        By exposure and pipeline. An exposure without an entry keeps the verdict of its summary.
     """
     sorted_batches = sorted(batches, key=lambda batch: (batch.key.exposure_id, batch.key.pipeline))
     omit_metrics = len(sorted_batches) > MAX_EXPOSURES_WITH_METRICS
@@ -134,6 +120,10 @@ def make_exposure_answers(
         reasons = {**batch.detectors_without_raw, **batch.unfinished_reasons}
         excluded = batch.excluded
         n_requested = len(batch.requested_detectors) - len(excluded)
+        stored = summary.verdict if summary else None
+        verdict, current = grades.get(
+            (batch.key.exposure_id, batch.key.pipeline), (stored, stored and stored.judgement)
+        )
         answers.append(
             ExposureAnswer(
                 exposure_id=batch.key.exposure_id,
@@ -143,7 +133,9 @@ def make_exposure_answers(
                 n_expected=n_requested + len(batch.detectors_without_raw),
                 is_complete=batch.has_ended and n_finished == n_requested and not batch.detectors_without_raw,
                 metrics=dict(summary.metrics) if summary and not omit_metrics else {},
-                verdict=_apply_requirements(summary, requirements or {}),
+                verdict=verdict,
+                actions=verdict.actions if verdict else (),
+                current_grade=current,
                 products=dict(summary.products) if summary else {},
                 excluded={camera.by_id[detector].name: reason for detector, reason in sorted(excluded.items())},
                 not_finished={camera.by_id[detector].name: reason for detector, reason in sorted(reasons.items())},

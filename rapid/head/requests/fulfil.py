@@ -1,6 +1,7 @@
 """Fulfil a request about exposures: find them, process them, combine them, and report the progress."""
 
 import asyncio
+import contextlib
 from collections.abc import Collection
 from typing import Any
 
@@ -18,6 +19,7 @@ from rapid.errors import RapidError
 from rapid.head.requests.batches import BatchStage, RequestBatch, make_exposure_answers
 from rapid.head.requests.build_calib import begin_build, list_missing_detectors
 from rapid.head.requests.find_exposures import MemberTracker
+from rapid.head.requests.grades import Grades
 from rapid.head.requests.known_exposures import LocatedExposure
 from rapid.head.requests.process_exposures import RAWS_TIMEOUT_MS, ExposureProcessor
 from rapid.head.requests.request_context import RequestContext
@@ -59,6 +61,7 @@ class ExposureRequestHandler(RequestHandler):
         self._combined: dict[str, Any] = {}
         """The combined results, by their field of the answer."""
         self._recheck_times_ms: list[int] = []
+        self._grades: dict[tuple[int, str], Grades] = {}
 
     # The interface for the request server
 
@@ -275,6 +278,9 @@ class ExposureRequestHandler(RequestHandler):
                 if not batch.has_ended:
                     batch.is_summary_stale = True
                     await self._read_summary(batch)
+        summaries = [batch.summary for batch in self._list_batches(BatchStage.PROCESS) if batch.summary]
+        with contextlib.suppress(*([] if state is RequestState.DONE else [RapidError])):  # It may end for that error.
+            self._grades = await self._grade(summaries)
         self.final_outcome = (state, fault)
 
     def as_record(self, now_ms: int) -> RequestRecord:
@@ -300,7 +306,7 @@ class ExposureRequestHandler(RequestHandler):
     def _make_answer(self, state: RequestState) -> RequestAnswer:  # noqa: ARG002 - the batches tell what is missing
         membership = self._member_tracker.membership
         answers, notes = make_exposure_answers(
-            self._list_batches(BatchStage.PROCESS), self._context.camera, requirements=self.spec.requirements
+            self._list_batches(BatchStage.PROCESS), self._context.camera, grades=self._grades
         )
         return RequestAnswer(
             is_complete=bool(answers)

@@ -7,6 +7,7 @@ import structlog
 from pydantic import ValidationError
 
 from rapid.base.text.stored_records import read_record
+from rapid.board.health.reports import read_reports
 from rapid.board.requests.models import PROMPT, Combine, RequestPriority, RequestRecord
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs, exposure_id_to_seq_num
@@ -136,7 +137,7 @@ class ExposureProcessor:
             return None
         key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline.name)
         state = await self._context.job_queue.state(key) or await self._context.batches.summary(key)
-        if state is None:
+        if state is None or not await self._has_present_settings(key, pipeline):
             return None
         statuses = state.detectors
         finished = {detector for detector, status in statuses.items() if status.state is DetectorState.FINISHED}
@@ -160,6 +161,29 @@ class ExposureProcessor:
             done_detectors=set(finished & requested_detectors),
             detectors_without_raw=self._list_without_raw(lacking),
         )
+
+    async def _has_present_settings(self, key: BatchKey, pipeline: Pipeline) -> bool:
+        """Return False if a batch was processed with other payloads or settings than the workers have now."""
+        summary = await self._context.batches.summary(key)
+        if summary is None or summary.provenance is None:
+            return True
+
+        workers = [
+            report.definitions
+            for report in await self._context.job_queue.execute(read_reports)
+            if report.role == "worker"
+        ]
+        for name, versions in summary.provenance.payloads.items():
+            present = {worker.get(f"payload {name}") for worker in workers} - {None}
+            if present and not present.issuperset(versions):
+                return False
+
+        # Exclusions and load shedding change the settings of single exposures, and so their checksums.
+        exclusions = await self._context.batches.excluded_at(summary.metadata.begin)
+        if exclusions.config_for(pipeline) or summary.control.get("row_fraction"):
+            return True
+        present = {worker.get(f"settings of {pipeline.name}") for worker in workers} - {None}
+        return not present or present.issuperset(summary.provenance.config_hashes)
 
     def _list_without_raw(self, lacking: AbstractSet[int]) -> dict[int, str]:
         """Return the reasons for detectors that have no raw. One that is known to be dead counts only if it was named."""
@@ -218,7 +242,7 @@ class ExposureProcessor:
                 "request": self._record.request_id,
                 "guaranteed": self.spec.guaranteed,
                 **({"pattern": "all"} if self._detectors is None else {}),
-                **({"requirements": dict(self.spec.requirements)} if self.spec.requirements else {}),
+                **self.spec.own_limits,
             },
             time_limit_ms=int(pipeline.time_limit_s * 1000),
             gather_timeout_ms=GATHER_TIMEOUT_MS,

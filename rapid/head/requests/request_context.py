@@ -29,8 +29,8 @@ class RequestContext:
         The number of this head's term as leader, with which Redis rejects writes of a former leader.
     leader_since_ms
         Redis time at which this head became the leader.
-    thresholds
-        File with the site's own thresholds for verifying calibs.
+    thresholds, requirements
+        Files with the site's own limits for calibs and for exposures.
     listing
         Lists raws by night, for campaigns; None if the location of the raws is not configured.
     """
@@ -44,6 +44,7 @@ class RequestContext:
     fencing_token: int
     leader_since_ms: int = 0
     thresholds: Path | None = None
+    requirements: Path | None = None
     listing: Listing | None = None
     analyses: AnalysisSettings | None = None
     analysis_slots: asyncio.Semaphore = field(default_factory=lambda: asyncio.Semaphore(MAX_CONCURRENT_ANALYSES))

@@ -6,14 +6,16 @@ stored. It acts only in `advance`, which the request server calls after events.
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from rapid.base.runtime.tasks import cancel
 from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.models import RequestFault, RequestRecord, RequestState
 from rapid.errors import RapidError, RefusedError, StoreError
 from rapid.head.batch_tracker import TrackedBatch
+from rapid.head.requests.grades import Grades, grade_summaries
 from rapid.head.requests.request_context import RequestContext, require_spec
+from rapid.stores.results.models import ExposureSummary
 
 
 class RequestFailedError(RapidError):
@@ -125,6 +127,17 @@ class RequestHandler(ABC):
     def as_record(self, now_ms: int) -> RequestRecord:
         """Return the current record; the caller sets the version."""
         return self._make_record(now_ms, self.state, has_started=self.state is RequestState.RUNNING)
+
+    async def _grade(self, summaries: Sequence[ExposureSummary]) -> dict[tuple[int, str], Grades]:
+        """Return the verdicts under the request's own limits, and the grades that count now."""
+        return await asyncio.to_thread(
+            grade_summaries,
+            summaries,
+            self._context.results,
+            requirements=self._context.requirements,
+            own_limits=self.spec.own_limits,
+            asked_at_ms=self.record.created_ms,
+        )
 
     def _make_record(
         self, now_ms: int, open_state: RequestState, *, has_started: bool, **changes: object

@@ -63,6 +63,7 @@ class RequestServer(LeaderService):
             context.batches,
             context.fencing_token,
             thresholds=context.settings.thresholds,
+            requirements=context.settings.requirements,
             listing=context.settings.listing,
             analyses=context.settings.analyses,
         )

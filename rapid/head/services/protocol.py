@@ -77,6 +77,7 @@ class ServiceSettings:
     raws: str = ""
     rubintv: RubinTVCommands | None = None
     thresholds: Path | None = None
+    requirements: Path | None = None
 
 
 @dataclass(frozen=True)

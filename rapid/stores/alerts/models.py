@@ -74,9 +74,23 @@ class Order(Action):
     carried_out_in: int = Field(
         default=0, description="The newest exposure that shows an earlier order of this code carried out; 0 for none."
     )
+    exposed_at: datetime | None = Field(default=None, description="UTC; the start of the exposure that calls for it.")
+    acknowledged_at: datetime | None = Field(default=None, description="UTC; null unless it is acknowledged.")
 
     def is_covered_by(self, acknowledged: "Order") -> bool:
-        """Return whether it only repeats an acknowledged order that nobody has carried out since."""
+        """Return whether an acknowledged order replaces it.
+
+        That is so if it only repeats one that nobody has carried out since. It is also so for any move from an exposure
+        that had begun when a move was acknowledged, because that exposure cannot show the outcome.
+        """
+        is_move = self.value is not None and self.code == acknowledged.code
+        if (
+            is_move
+            and self.exposed_at
+            and acknowledged.acknowledged_at
+            and self.exposed_at < acknowledged.acknowledged_at
+        ):
+            return True
         return self.repeats(acknowledged) and self.carried_out_in in {0, acknowledged.carried_out_in}
 
 
@@ -233,17 +247,25 @@ class Alert(FrozenModel):
 
     def as_shown(self) -> "Alert":
         """Return the alert for a reader. An order that somebody has acknowledged is history, but a new one is not."""
-        if not self.acknowledged_orders:  # Version 0.7.0 stores only the sentence.
-            _, action = self.problem.split_text()
-            return self.as_history() if action and action == self.acknowledged_action else self
-
         past = [order for order in self.problem.orders if any(map(order.is_covered_by, self.acknowledged_orders))]
         return self.model_copy(update={"trouble": self.problem.without_orders(past)}) if past else self
+
+    def covers(self, order: Order, exposure_id: int) -> bool:
+        """Return whether somebody has acknowledged in this alert what an exposure calls for."""
+        problem = self.problem
+        if order.names and set(order.names) <= set(problem.components):
+            return bool(self.acknowledged_orders)
+        if problem.exposure_id == exposure_id:  # Its own order knows whether an earlier one was carried out.
+            order = next((own for own in problem.orders if own.code == order.code), order)
+        elif problem.is_recovering:
+            return False
+        return any(map(order.is_covered_by, self.acknowledged_orders))
 
     def acknowledged(self, *, by: str, now: datetime) -> "Alert":
         """Return the alert acknowledged with its present orders. It keeps the name and time of the first person."""
         _, action = self.problem.split_text()
-        newest = {(order.code, order.names): order for order in (*self.acknowledged_orders, *self.problem.orders)}
+        due = [order.model_copy(update={"acknowledged_at": now}) for order in self.as_shown().problem.orders]
+        newest = {(order.code, order.names, order.direction): order for order in (*self.acknowledged_orders, *due)}
         changes = {
             "seen_by": self.seen_by or by,
             "seen_at": self.seen_at or now,

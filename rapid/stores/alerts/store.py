@@ -32,6 +32,9 @@ MAX_LISTED_ALERTS = 2000
 FIRST_USE_ALERT_ID = 0
 """A placeholder alert id in the table of deliveries. Its row has the time at which a destination was first used."""
 
+STORED_NAMES = {"orders": "actions", "acknowledged_orders": "acknowledged_actions"}
+"""The keys among the details for the orders, because version 0.8.0 refuses their new fields under the earlier keys."""
+
 ALERT_DETAIL_FIELDS = (
     "resolution",
     "reopened_at",
@@ -258,6 +261,8 @@ def _replace(connection: sa.Connection, alert: Alert) -> Alert:
 
 def _alert_to_row(alert: Alert) -> dict[str, Any]:
     document = replace_non_finite(dump_record(alert, exclude={"id", "silence"}))
+    details = {name: document.pop(name) for name in ALERT_DETAIL_FIELDS}
+    details |= {name: document["trouble"].pop(name) for name in PROBLEM_DETAIL_FIELDS}
     return {
         "camera": alert.camera,
         "trouble": alert.problem.key,
@@ -265,15 +270,15 @@ def _alert_to_row(alert: Alert) -> dict[str, Any]:
         "begun_at": to_naive_utc(alert.begun_at),
         "over_at": to_naive_utc(alert.resolved_at),
         "readings": document["trouble"].pop("readings"),
-        "details": {name: document.pop(name) for name in ALERT_DETAIL_FIELDS}
-        | {name: document["trouble"].pop(name) for name in PROBLEM_DETAIL_FIELDS},
+        "details": {STORED_NAMES.get(name, name): value for name, value in details.items()},
         "document": document,
     }
 
 
 def _row_to_alert(row: sa.Row[Any]) -> Alert:
     document = json.loads(row.document)
-    details = row.details or {}
+    details = dict(row.details or {})
+    details |= {name: details[stored] for name, stored in STORED_NAMES.items() if stored in details}
     document |= {name: details[name] for name in ALERT_DETAIL_FIELDS if name in details}
     document["trouble"] |= {name: details[name] for name in PROBLEM_DETAIL_FIELDS if name in details}
     document["trouble"]["readings"] = row.readings or ()

@@ -185,6 +185,16 @@ class FeatureStore(SqlStore):
             self._observer_input[camera] = read_observer_input(self.engine, camera)
         return self._observer_input[camera]
 
+    def place_in_night(self, summary: ExposureSummary) -> ExposureSummary:
+        """Return the summary by which an exposure's history is selected.
+
+        A request or a campaign gets that of the night's own processing, if that has used its pipeline.
+        """
+        if summary.run == "prompt":
+            return summary
+        in_night = summary.model_copy(update={"run": "prompt"})
+        return in_night if self._list_night(in_night).positions else summary
+
     def find_clock_epoch(self, summary: ExposureSummary) -> int:
         """Return the clock epoch of an exposure. A summary that a request has made again no longer has it."""
         return max(get_clock_epoch(summary.info), self._list_night(summary).find_epoch(summary.exposure))

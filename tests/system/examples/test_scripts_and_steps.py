@@ -79,17 +79,14 @@ def take_bias(site: Installation, *, leak_e: float = 0.0) -> str:
     return exposure.obs_id
 
 
-@pytest.mark.parametrize("page", ["requests.md", "reference/requests.md"], ids=["client", "redis-py"])
-def test_a_script_gets_its_master_bias_and_stops_at_a_light_leak(site, page, tmp_path, monkeypatch):
+def test_a_script_gets_its_master_bias_and_stops_at_a_light_leak(site, tmp_path, monkeypatch):
     monkeypatch.setenv("RAPID_CAMERA_PATH", site.environment["RAPID_CAMERA_PATH"])
-    (tmp_path / "script.py").write_text(read_example(page, "def make_master_bias"))
+    (tmp_path / "script.py").write_text(read_example("reference/requests.md", "def make_master_bias"))
     make_master_bias = runpy.run_path(str(tmp_path / "script.py"))["make_master_bias"]
     url = site.environment["RAPID_REDIS_URL"]
-    with RapidClient(url, CAMERA) as client:
-        connection = [client] if page == "requests.md" else [url, CAMERA]
-        assert tuple(make_master_bias(*connection, partial(take_bias, site))) == DETECTORS
-        with pytest.raises(RuntimeError, match=r"The bias has failed.*R22_S11"):
-            make_master_bias(*connection, partial(take_bias, site, leak_e=5000.0), n=3)
+    assert tuple(make_master_bias(url, CAMERA, partial(take_bias, site))) == DETECTORS
+    with pytest.raises(RuntimeError, match=r"The bias has failed.*R22_S11"):
+        make_master_bias(url, CAMERA, partial(take_bias, site, leak_e=5000.0), n=3)
 
 
 def link_package(requirement: Requirement, target: Path) -> None:

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from payloads.verdict.decide import add_cause_start_time, decide_verdict, regrade_with_limits
+from payloads.verdict.decide import add_cause_start_time, decide_verdict
 from payloads.verdict.limits import make_check
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Judgement, LimitedQuantity, NotMeasured, Verdict
@@ -83,14 +83,3 @@ def test_a_lasting_cause_says_since_when():
     second = add_cause_start_time(cloudy, begin[1], cloudy, begin[0])
     assert add_cause_start_time(cloudy, begin[2], second, begin[1]).text == "Usable. Thin cloud. Since 03:12 UTC."
     assert add_cause_start_time(cloudy, begin[2], Verdict(judgement=Judgement.GOOD), begin[1]) == cloudy
-
-
-def test_a_request_judges_a_stored_verdict_by_its_own_limits():
-    verdict = decide(make_cause("atmosphere", 0.0, text="Seeing", is_significant=False))
-    strict = regrade_with_limits(verdict, {LimitedQuantity.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8)
-    assert strict.text == "Bad. Seeing. FWHM 0.80″ (your limit 0.60″)."
-    assert regrade_with_limits(strict, {LimitedQuantity.IMAGE_QUALITY: 0.9}, fwhm_arcsec=0.8).is_plain
-    assert (
-        "relax the limit" in regrade_with_limits(decide(), {LimitedQuantity.IMAGE_QUALITY: 0.6}, fwhm_arcsec=0.8).advice
-    )
-    assert regrade_with_limits(verdict, {}, fwhm_arcsec=0.8) is verdict

@@ -3,8 +3,7 @@
 import pytest
 
 from payloads.verdict.causes import CauseKind
-from payloads.verdict.decide import regrade_with_limits
-from payloads.verdict.grades import Judgement, LimitedQuantity
+from payloads.verdict.grades import Judgement
 from payloads.verdict.requirements import load_requirements
 from payloads.verdict.verdict import Verdict
 from rapid.display.explanations import explain
@@ -108,13 +107,6 @@ def test_a_missing_value_is_never_passed_in_silence(load, metrics, why):
 def test_a_more_specific_entry_lifts_the_limit(load):
     requirements = load(FROST, "{require: frost_e, limit: null, bands: [r]}")
     assert judge_metrics(requirements, frost_e=99) == judge_metrics(frost_e=99)
-
-
-def test_the_limits_of_a_request_leave_those_of_the_site_in_force(load):
-    verdict = judge_metrics(load(FROST), frost_e=25)
-    answer = regrade_with_limits(verdict, {LimitedQuantity.IMAGE_QUALITY: 5.0}, fwhm_arcsec=0.9)
-    assert (answer.judgement, answer.advice) == (Judgement.BAD, "Turn on the heater.")
-    assert "Frost 25.000 e⁻" in answer.reason
 
 
 def test_a_worse_fault_of_ours_leads(load):

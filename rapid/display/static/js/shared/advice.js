@@ -1,14 +1,21 @@
 // A verdict's actions are shown only while they should be carried out.
 
 import { isAdviceCurrent } from "../widgets/imageage.js";
+import { getJSON } from "./dom.js";
 
 /** @import { Alert } from "./alerts.js" */
 /** @import { Action, ExposureRow, Headline } from "./types.js" */
 
-const SAME_VALUE_SIGMAS = 2; // as in payloads/verdict/actions.py
-
 /** @type {Alert[]} */
 let firingAlerts = [];
+
+/**
+ * The sentences of the acknowledged actions, by the actions of an exposure. Only the server decides this.
+ * @type {Map<string, { texts: ?string[], alerts: Alert[] }>}
+ */
+const answers = new Map();
+
+const announce = () => document.dispatchEvent(new Event("acknowledgements"));
 
 /**
  * Take over the firing alerts, and tell the page by the event "acknowledgements" to show its advice again.
@@ -16,40 +23,41 @@ let firingAlerts = [];
  */
 export function learnAlerts(alerts) {
   firingAlerts = alerts;
-  document.dispatchEvent(new Event("acknowledgements"));
+  announce();
 }
 
 /**
- * Whether somebody has acknowledged an action of an exposure in an alert.
- * @param {Action} action
+ * Return the sentences of an exposure's acknowledged actions; null until the server has said which they are.
  * @param {ExposureRow} row
- * @param {Alert} alert
  */
-function isAcknowledged(action, row, { acknowledged_orders: orders, trouble }) {
-  const isOnSameAmplifiers = action.names.length > 0 && action.names.every((name) => trouble.components.includes(name));
-  if (isOnSameAmplifiers) return orders.length > 0;
+function findAcknowledged(row) {
+  if (!row.headline.actions.length || !firingAlerts.some((alert) => alert.acknowledged_orders.length)) {
+    if (!firingAlerts.length) answers.clear();
+    return [];
+  }
 
-  const order = orders.find(({ code }) => code === action.code);
-  if (!order) return false;
-  if (trouble.exposure_id === row.exposure_id) return !trouble.orders.some(({ code }) => code === action.code);
-  if (trouble.is_recovering) return false;
-
-  // The alert follows a verdict a moment later, and not at all if its rule is not met.
-  const difference = Math.abs((action.value ?? 0) - (order.value ?? 0));
-  const isSameValue = difference <= SAME_VALUE_SIGMAS * Math.hypot(action.error ?? 0, order.error ?? 0);
-  return isSameValue && action.names.every((name) => order.names.includes(name));
+  const key = [row.exposure_id, ...row.headline.actions.map(({ text }) => text)].join(" ");
+  const earlier = answers.get(key);
+  if (earlier?.alerts !== firingAlerts) {
+    const answer = { texts: earlier?.texts ?? null, alerts: firingAlerts };
+    answers.set(key, answer);
+    getJSON(`/api/exposures/${row.exposure_id}/acknowledged`).then(
+      (/** @type {Action[]} */ actions) => {
+        answer.texts = actions.map(({ text }) => text);
+        announce();
+      },
+      () => answers.delete(key),
+    );
+  }
+  return earlier?.texts ?? null;
 }
 
 /**
- * Return the sentences of an exposure's actions that somebody has acknowledged.
+ * Return the sentences of an exposure's actions that must not be offered. While that is unknown, none may be.
  * @param {?ExposureRow} row
  */
-export function listAcknowledged(row) {
-  if (!row) return [];
-  return row.headline.actions
-    .filter((action) => firingAlerts.some((alert) => isAcknowledged(action, row, alert)))
-    .map(({ text }) => text);
-}
+export const listAcknowledged = (row) =>
+  row ? (findAcknowledged(row) ?? row.headline.actions.map(({ text }) => text)) : [];
 
 /**
  * Whether an exposure's advice is history. Until it has a summary, the advice may be about the system itself.
@@ -72,7 +80,7 @@ export function currentHeadline(row) {
     const action = past.find((advice) => advice && line.endsWith(advice)) ?? "";
     return line.slice(0, line.length - action.length).trim();
   };
-  const notes = acknowledged.map((advice) => `Already acknowledged: “${advice}”`);
+  const notes = (findAcknowledged(row) ? acknowledged : []).map((advice) => `Already acknowledged: “${advice}”`);
   const advice = past.includes(headline.advice) ? "" : headline.advice;
   return { ...headline, advice, also: [...notes, ...headline.also.map(dropAction)] };
 }

@@ -1,5 +1,6 @@
 // The panel that shows the evidence for the main cause of a verdict. Its buttons choose another view.
 
+import { isOutdated, listAcknowledged } from "../shared/advice.js";
 import { el, getJSON } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
 import { isImported } from "../shared/imported.js";
@@ -79,6 +80,7 @@ export class EvidencePanel {
   lastKind = "";
   shownKind = "";
   key = "";
+  actionsKey = "";
 
   /** @param {Camera} camera */
   constructor(camera) {
@@ -92,6 +94,16 @@ export class EvidencePanel {
         this.showView();
       });
     }
+    for (const change of ["imageage", "acknowledgements"]) document.addEventListener(change, () => this.showActions());
+  }
+
+  /** Show the buttons, unless the same ones are there: one may have the focus, or tell an outcome. */
+  showActions() {
+    const { evidence, exposure } = this;
+    if (!evidence || !exposure) return;
+    const key = JSON.stringify([isOutdated(exposure.row), listAcknowledged(exposure.row)]);
+    if (key !== this.actionsKey) this.actions.replaceChildren(...makeActions(evidence, exposure.row));
+    this.actionsKey = key;
   }
 
   /** @param {?Exposure} exposure */
@@ -101,7 +113,7 @@ export class EvidencePanel {
     const key = JSON.stringify([row?.exposure_id, row?.version, row?.headline.word, row?.checks]);
     if (key === this.key) return;
     if (row?.headline.mark !== this.exposure?.row.headline.mark) this.content.clear();
-    Object.assign(this, { key, exposure: exposure && { ...exposure }, evidence: null });
+    Object.assign(this, { key, exposure: exposure && { ...exposure }, evidence: null, actionsKey: "" });
     this.actions.replaceChildren();
     if (!row?.version) {
       const text = row ? "Waiting for the verdict." : "No exposure yet.";
@@ -114,7 +126,7 @@ export class EvidencePanel {
       if (key !== this.key) return [];
       if (evidence.kind !== this.lastKind) this.chosen = null;
       Object.assign(this, { evidence, lastKind: evidence.kind });
-      this.actions.replaceChildren(...makeActions(evidence, row));
+      this.showActions();
       return this.makeView();
     });
   }

@@ -1,6 +1,7 @@
 // The buttons beside a verdict that act on its cause: copy the focus correction or a fault report, exclude faulty amplifiers.
 
 import { change } from "../shared/access.js";
+import { isOutdated, listAcknowledged } from "../shared/advice.js";
 import { below, el, getJSON, setText } from "../shared/dom.js";
 import { errorMessage, find } from "../shared/find.js";
 import { number } from "../shared/format.js";
@@ -92,10 +93,12 @@ async function dropExcluded(amplifiers) {
  * @param {ExposureRow} row
  * @returns {HTMLElement[]}
  */
-export function makeActions({ components, amplifier_names: names, focus_correction_um: correctionUm }, row) {
+export function makeActions({ components, amplifier_names: names }, row) {
   if (row.headline.mark === "in_work") return [];
 
-  const buttons = correctionUm === null ? [] : [makeCopyButton(correctionUm)];
+  const past = listAcknowledged(row);
+  const move = row.headline.actions.find(({ code, text }) => code === "move_hexapod" && !past.includes(text));
+  const buttons = move?.value == null || isOutdated(row) ? [] : [makeCopyButton(move.value)];
   const amplifiers = components.filter((component) => component.amplifier);
   if (!amplifiers.length) return buttons;
   const label = amplifiers.length === 1 ? "Exclude this amplifier…" : `Exclude ${amplifiers.length} amplifiers…`;

@@ -1,0 +1,80 @@
+"""Grade the exposures of an answer with the code that grades the night."""
+
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+from typing import Any, NamedTuple
+
+from payloads.verdict.verdict import Judgement, Verdict
+from rapid.stores.nightlog.night import read_observer_grades
+from rapid.stores.results.features import FeatureStore
+from rapid.stores.results.models import ExposureSummary
+from rapid.stores.results.store import ResultsStore
+
+
+class Grades(NamedTuple):
+    """The verdict for an answer, and the grade that counts now."""
+
+    verdict: Verdict
+    current: Judgement
+
+
+def grade_summaries(
+    summaries: Iterable[ExposureSummary],
+    results: ResultsStore,
+    *,
+    requirements: Path | None,
+    own_limits: Mapping[str, Any],
+    asked_at_ms: int,
+) -> dict[tuple[int, str], Grades]:
+    """Return the grades by exposure and pipeline. This blocks.
+
+    Parameters
+    ----------
+    own_limits
+        The request's limits, as in the ``control`` of a summary.
+    asked_at_ms
+        The time of the request. No limit or later exposure has changed a verdict that was made since.
+    """
+    grades: dict[tuple[int, str], Grades] = {}
+    overrides: dict[int, dict[int, Judgement]] = {}
+    for summary in summaries:
+        if summary.verdict is None:
+            continue
+        if summary.day_obs not in overrides:
+            overrides[summary.day_obs], _ = read_observer_grades(results, summary.camera, summary.day_obs)
+
+        verdict = revised = summary.verdict
+        is_fresh = summary.gathered_at is not None and 1000 * summary.gathered_at.timestamp() > asked_at_ms
+        if own_limits:
+            verdict = revised = _judge_with_limits(summary, own_limits, results, requirements) or verdict
+        elif not is_fresh:
+            revised = _judge_with_hindsight(summary, results, requirements) or verdict
+
+        current = overrides[summary.day_obs].get(summary.exposure, revised.judgement)
+        grades[summary.exposure, summary.pipeline] = Grades(verdict, current)
+    return grades
+
+
+def _judge_with_limits(
+    summary: ExposureSummary, own_limits: Mapping[str, Any], results: ResultsStore, requirements: Path | None
+) -> Verdict | None:
+    from rapid.judging.verdicts import judge_summary  # A head starts faster without the rules.
+
+    if own_limits.items() <= summary.control.items() or (features := FeatureStore(results.engine).get(summary)) is None:
+        return None
+    setup = features.setup.model_copy(
+        update={"limits": {**features.setup.limits, **own_limits.get("requirements", {})}}
+    )
+    return judge_summary(
+        summary.model_copy(update={"control": {**summary.control, **own_limits}}),
+        results,
+        requirements=requirements,
+        features=features.model_copy(update={"setup": setup}),
+        stores_features=False,
+    )
+
+
+def _judge_with_hindsight(summary: ExposureSummary, results: ResultsStore, requirements: Path | None) -> Verdict | None:
+    from rapid.judging.verdicts import revise_verdicts  # as above
+
+    return next((verdict for _, verdict in revise_verdicts([summary], results, requirements=requirements)), None)
