@@ -61,11 +61,15 @@ screenshots: install ## Take the screenshots of the README and the manual again
 	@$(BIN)/python docs/images/make.py $(ARGS)
 	@$(if $(ARGS),true,$(BIN)/python docs/images/tutorials.py)
 
-quick: install ## Ruff, the import contracts and the fast unit tests; no server is needed
+# A source folder may also be given in ARGS. Its integration tests start their own servers.
+AREA ?= $(filter rapid rapid/% payloads payloads/% replay replay/%,$(ARGS))
+QUICK_TESTS = $(if $(AREA),$(or $(wildcard $(AREA:%=tests/unit/%) $(AREA:%=tests/integration/%)),$(error No tests mirror $(AREA))),tests/unit)
+
+quick: install ## Ruff, the import contracts and the fast unit tests (AREA=payloads/verdict for those of one source folder)
 	@$(BIN)/ruff check .
 	@$(BIN)/ruff format --check .
 	@$(BIN)/lint-imports
-	@$(BIN)/python -m pytest -q -n auto --dist loadfile -m "not (slow or hypothesis or shared_data)" tests/unit $(ARGS)
+	@$(BIN)/python -m pytest -q -n auto --dist loadfile -m "not (slow or hypothesis or shared_data)" $(QUICK_TESTS) $(filter-out $(AREA),$(ARGS))
 
 RUN_TESTS := PATH="$(CURDIR)/$(BIN):$$PATH" $(BIN)/python tests/core_minutes.py $(BIN)/python tests/run_all.py
 

@@ -1,6 +1,6 @@
 """Divide the files of the long tests into shares of equal cost, of which continuous integration runs one.
 
-The share `COMMON` runs every time. It has the cheap files, the recorded nights, the storage plan, and all files
+The share `COMMON` runs every time. It has all but the dearest files, the recorded nights, the storage plan, and all files
 without a measured cost.
 """
 
@@ -23,6 +23,9 @@ NUMBERED_SHARES = tuple(str(number) for number in range(1, N_SHARES + 1))
 MAX_CHEAP_CORE_S = 1.5
 """Maximum mean CPU time of a test in a cheap file. Such files have most of the tests, but a small part of the cost."""
 
+MIN_DEAR_CORE_S = 40.0
+"""CPU time from which a file is one of the dearest, unless its tests are cheap."""
+
 RECORDED_NIGHTS = "tests/system/replay/test_nights.py"
 STORAGE_PLAN = "tests/system/test_storage_plan.py"
 GIT_TIMEOUT_S = 30
@@ -38,7 +41,7 @@ class FileCost(NamedTuple):
     @property
     def is_cheap(self) -> bool:
         """Whether its tests are cheap enough to run for every commit."""
-        return self.core_s <= MAX_CHEAP_CORE_S * self.n_tests
+        return self.core_s < MIN_DEAR_CORE_S or self.core_s <= MAX_CHEAP_CORE_S * self.n_tests
 
 
 def read_costs(path: Path) -> list[FileCost]:

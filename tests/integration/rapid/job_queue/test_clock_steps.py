@@ -13,13 +13,15 @@ from rapid.job_queue.valkey import EmbeddedValkey
 from tests.integration.rapid.job_queue.conftest import make_spec, worker
 from tests.support.waiting import TIMEOUT_S
 
-pytestmark = pytest.mark.usefixtures("running_clock")
 FAKETIME_LIBRARY = next(Path("/usr/lib").glob("*/faketime/libfaketime.so.1"), None)
 HOUR_S = 3600
 
-pytestmark = pytest.mark.skipif(
-    FAKETIME_LIBRARY is None and not shutil.which("faketime"), reason="needs libfaketime: apt-get install faketime"
-)
+pytestmark = [
+    pytest.mark.usefixtures("running_clock"),
+    pytest.mark.skipif(
+        FAKETIME_LIBRARY is None and not shutil.which("faketime"), reason="needs libfaketime: apt-get install faketime"
+    ),
+]
 
 
 class SteppedServer:
