@@ -13,6 +13,6 @@ if (
 
 from rapid.base.runtime.former_names import install as _install_former_names
 
-__version__ = "0.8.0"
+__version__ = "0.9.0"
 
 _install_former_names()

@@ -299,7 +299,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -314,7 +314,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         imagePullPolicy: IfNotPresent
         args: [display, --host, 0.0.0.0, --port, '9090']
         envFrom:
@@ -432,7 +432,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -447,7 +447,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         imagePullPolicy: IfNotPresent
         args: [gather]
         envFrom:
@@ -558,7 +558,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -573,7 +573,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         imagePullPolicy: IfNotPresent
         args: [head]
         envFrom:
@@ -690,7 +690,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -705,7 +705,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         imagePullPolicy: IfNotPresent
         args: [publish]
         envFrom:
@@ -827,7 +827,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -842,7 +842,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         imagePullPolicy: IfNotPresent
         args: [worker]
         envFrom:
@@ -967,7 +967,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -982,7 +982,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         imagePullPolicy: IfNotPresent
         args: [worker]
         envFrom:
@@ -1103,7 +1103,7 @@ spec:
         matchLabelKeys: [app.kubernetes.io/component, rapid/group, pod-template-hash]
       initContainers:
       - name: kernels
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         command: [cp, -a, /opt/rapid/kernels, /cache/numba]
         securityContext:
           allowPrivilegeEscalation: false
@@ -1118,7 +1118,7 @@ spec:
         - {name: cache, mountPath: /cache}
       containers:
       - name: rapid
-        image: ghcr.io/rapid-analysis/rapid:0.8.0
+        image: ghcr.io/rapid-analysis/rapid:0.9.0
         imagePullPolicy: IfNotPresent
         args: [worker]
         envFrom:
