@@ -75,17 +75,16 @@ def find_sound_parts(
     detectors = [camera.by_id[row.detector] for row in rows]
     known = list_known_faulty_amps(camera)
     amps = [[f"{detector.name} {amp}" for amp in row.amps] for detector, row in zip(detectors, rows, strict=True)]
-    silent = [name for index in np.flatnonzero(_find_silent(rows)) for name in amps[index] if name not in known]
-    dead = tuple(dict.fromkeys((*electronics.dead, *silent)))
+    all_amps = [name for names in amps for name in names]
+    scaled = [all_amps[index] for index in np.flatnonzero(_find_wrong_gains(rows))]
+    silent = [name for index in np.flatnonzero(_find_silent(rows)) for name in amps[index]]
+    dead = tuple(dict.fromkeys((*electronics.dead, *(name for name in silent if name not in known.union(scaled)))))
 
     noisy = {*electronics.noisy, *electronics.unstable}
     if electronics.is_nominal_guessed:  # Only a change is then a fault.
         noisy = noisy.difference(earlier[0].electronics.faulty) if earlier else set()
     named = {*known, *dead, *noisy}
-    all_amps = [name for names in amps for name in names]
-    off_gain = tuple(
-        name for index in np.flatnonzero(_find_wrong_gains(rows)) if (name := all_amps[index]) not in named
-    )
+    off_gain = tuple(name for name in scaled if name not in named)
     faulty = named.union(off_gain)
 
     fingerprints = list(map(_take_fingerprint, rows)) if len(camera.science_ids) > 1 else []
