@@ -9,6 +9,13 @@ allsky_lowell:
   016.fits.bz2: good
 amateur_clipped_sky:
   Kocab.fits: good
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 amateur_colour:
   Light_1069.fits: good
   Light_1254.fits: good
@@ -20,12 +27,33 @@ amateur_spectrum:
   Betelgeuse.fit: cannot_tell
 arcsat_bright_star:
   43Bet_Com_z_20250602_033902.fits: good
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 arcsat_narrow_band:
   Cats_Eye_Nebula_H-Alpha_20250601_070015.fits: usable
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 arcsat_no_dark_yet:
   M13_sdss_r_20190503_084324.fits: good
   M13_sdss_r_20190503_085306.fits: good
   M13_sdss_r_20190503_091741.fits: good
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 arcsat_stuck_airmass:
   XO1-b_z_20250602_041008.fits: good
   XO1-b_z_20250602_043233.fits: usable
@@ -36,6 +64,13 @@ arcsat_stuck_airmass:
   XO1-b_z_20250602_052140.fits: good
   XO1-b_z_20250602_054558.fits: good
   XO1-b_z_20250602_060822.fits: bad
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 auxtel_donut:
   1579925613-16Pup_intra-0-1.fits: bad
 c8_focus_run:
@@ -59,6 +94,13 @@ college_mars:
   4_Mars_120.FIT.gz: bad
   5_Mars_120.FIT.gz: bad
   M42_30_1.FIT.gz: usable
+  as fractions: right
+  cut into CCDs: 'wrong: 1_Mars_120.FIT.gz'
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 collimation_donut:
   file.fits: bad
 ctio_spectrum_binned:
@@ -762,10 +804,24 @@ opd_calibrated:
   HD5980_V_3.fits: good
   HD5980_V_4.fits: good
 prompt_crab:
+  as fractions: right
+  cut into CCDs: right
   m1_B_raw.fits: good
   m1_V_raw.fits: good
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 refractor_pleiades:
   HD23642_20200222_0050u.fit: good
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 saao_three_stars:
   ccdproc_a8280271.fits: good
 sdss_survey:
@@ -794,8 +850,15 @@ sheffield_m51:
   with few keys: right
   without the sky: right
 siena_vesta:
+  as fractions: right
+  cut into CCDs: right
+  turned: right
   vesta001.fits: good
   vestaV001.fits: bad
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 snu_wrapped_cores:
   SNUO_STX16803-kw4-4-4-20190602-135247-R-60.0.fits: usable
 sprat_spectra:
@@ -909,5 +972,12 @@ twomass_m17:
   aK_asky_990502s1430080.fits.gz: good
 vlt_infrared:
   ISAAC.fits: good
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 ystar_streak:
   long.fits: usable
