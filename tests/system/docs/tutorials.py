@@ -45,7 +45,7 @@ def follow_first_night(user: Newcomer, take_picture: TakePicture) -> None:
         assert "pixel_arcsec: 0.6" in user.type(camera)
     with user.running(configure) as system:
         assert system.display
-        assert "limit 3.0" in user.type(judge_again)
+        assert re.search(r"FWHM 3.9″ \(your limit here 2.9\d″\)", user.type(judge_again))
     user.type(back_up)
     with user.running(restore) as system:
         assert system.display
