@@ -247,6 +247,10 @@ class Alert(FrozenModel):
 
     def as_shown(self) -> "Alert":
         """Return the alert for a reader. An order that somebody has acknowledged is history, but a new one is not."""
+        if not self.acknowledged_orders:  # Version 0.7.0 has stored only the sentence.
+            _, action = self.problem.split_text()
+            return self.as_history() if action and action == self.acknowledged_action else self
+
         past = [order for order in self.problem.orders if any(map(order.is_covered_by, self.acknowledged_orders))]
         return self.model_copy(update={"trouble": self.problem.without_orders(past)}) if past else self
 

@@ -11,6 +11,7 @@ from astropy.io import fits
 from rapid.client import RapidClient
 from rapid.errors import ConfigurationError
 from rapid.stores.results.store import open_results
+from replay.playing.recorded_site import describe_unused_requirements
 from replay.playing.system import replay_night
 from replay.pytest_plugin import play_night
 from replay.recording.file_finder import FileFinder
@@ -108,7 +109,7 @@ def test_other_limits_are_reported_with_pictures_and_can_be_accepted(recordings,
     night = shutil.copytree(recordings / "night", tmp_path / "night")
     settings = {"requirements": tmp_path / "limits.yaml"}
     played = play_night(tmp_path / "replay", monkeypatch, recording=night, settings=settings, rate=50)
-    with pytest.raises(AssertionError, match="other grade"):
+    with pytest.raises(AssertionError, match="other cause"):
         played.assert_matches()
     assert "data:image/jpeg" in (played.folder / "report.html").read_text().partition("<h2>Findings")[0]
 
@@ -117,6 +118,15 @@ def test_other_limits_are_reported_with_pictures_and_can_be_accepted(recordings,
         played.assert_matches()
     played.assert_matches()
     assert len(list(night.glob("files/*"))) == len(list(recordings.glob("night/files/*")))
+
+
+def test_a_changed_file_of_requirements_is_named(recordings, tmp_path, monkeypatch):
+    night = read_recording(recordings / "night")
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "rapid.yaml").write_text("requirements: limits.yaml")
+    for limit, n_notes in ((0.2, 0), (2.0, 1)):
+        (tmp_path / "limits.yaml").write_text(f"requirements: [{{require: ellipticity, limit: {limit}}}]  # Ours.")
+        assert len(describe_unused_requirements(night, FileFinder(night))) == n_notes
 
 
 def test_a_recording_has_no_secret(recordings):

@@ -108,3 +108,17 @@ def test_another_pattern_is_excused_only_if_the_recorded_head_raced_its_change(i
     raws = RawsEvent(at_s=1, exposure=1, detectors=("R22_S00",), after_ms=(0,))
     then.events = [ControlEvent(at_s=0, change={"pattern": in_force}), raws]
     assert compare_recordings(then, now).is_good is is_good
+
+
+@pytest.mark.parametrize(("sky", "n_findings"), [(5, 0), (9, 1)])
+def test_expired_details_are_left_out_with_a_note(sky, n_findings):
+    kept, expired = {"ccd": {"sky": 5}}, {"ccd": {"sky": sky, "noise": 3}, "amp": {"sky": 4}}
+    then = make_night([make_table("influxdb", "values", 1, kept)], has_expired_details=True)
+    now = make_night([make_table("influxdb", "values", 1, expired)])
+    assert len(list_differences(then, now)) == n_findings
+    assert "had expired" in render_text(compare_recordings(then, now))
+
+
+def test_a_vanished_product_is_a_finding_and_a_new_one_is_not():
+    then, now = (make_night([], products=kinds).with_manifest(is_exact=True) for kinds in (("rings",), ("spots",)))
+    assert [finding.message for finding in compare_recordings(then, now).findings] == ["rings was not made"]

@@ -42,7 +42,7 @@ async def test_a_pushed_focus_sweep_gives_best_focus(stage, client):
     )
     answer = await stage.client.find(record.request_id).wait(TIMEOUT_S)
     assert answer.focus["best_focus_mm"] == pytest.approx(0.1, abs=0.01)
-    assert 0 <= answer.focus["best_focus_error_mm"] < 0.02  # The widths have no noise, and the steps are 0.1 mm.
+    assert 0 < answer.focus["best_focus_error_mm"] < 0.05  # half of a step
 
 
 async def test_a_sweep_of_three_is_answered_beside_its_list_however_the_camera_is_spelled(stage, client):

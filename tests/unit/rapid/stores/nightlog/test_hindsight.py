@@ -11,15 +11,18 @@ from payloads.verdict.verdict import Judgement, LimitedQuantity, Verdict
 from rapid.base.runtime.live_files import LiveFiles
 from rapid.cli import app
 from rapid.definitions.camera.store import load_camera
+from rapid.gather.settling.settler import Settler
+from rapid.gather.verdict import add_verdict
 from rapid.judging.verdicts import judge_summary
 from rapid.reports.keepers import SettledNights, graded_exposures
 from rapid.stores.nightlog.models import Flag
 from rapid.stores.nightlog.store import NightLog
+from rapid.stores.products.store import open_products
 from rapid.stores.results.learned import LearnedStore
 from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import open_results
 from rapid.system.running_system import remember_requirements
-from tests.support.settling import settle
+from tests.support.settling import ALL_NIGHTS, settle
 from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 
 CAMERA, DAY_OBS, NOW = "LATISS", 20261120, datetime(2026, 11, 21, 12, tzinfo=UTC)
@@ -145,3 +148,16 @@ def test_the_stored_grades_follow_a_limit_that_an_observer_accepts_and_removes(r
     grades.append(read_second_grade())
     limits.remove(CAMERA, limits.list_in_force(CAMERA, DAY_OBS)[0].id, by="observer", now=NOW)
     assert [*grades, read_second_grade()] == [GOOD, BAD, GOOD]
+
+
+def test_a_verdict_that_has_failed_is_made_again_once_the_cause_is_gone(results, tmp_path):
+    mistyped = tmp_path / "mistyped.yaml"
+    mistyped.write_text("requirements: [{require: fwhm, limit: '2,5'}]")
+    summary, result = make_summary_and_result(4)
+    results.put_result(result)
+    add_verdict(summary, results, [result], requirements=mistyped)
+    results.put_summary(summary)
+    assert summary.verdict.has_failed
+
+    list(Settler(results, open_products(str(tmp_path / "products")), load_camera(CAMERA)).settle(ALL_NIGHTS))
+    assert results.same_summary(summary).verdict.judgement is GOOD
