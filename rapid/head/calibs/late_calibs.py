@@ -144,7 +144,7 @@ class LateCalibReprocessor:
                 continue  # It is repeated when its raw returns.
             if lost := self._results.list_lost_calibs(result.provenance.calibs.values()):
                 late_calibs_by_detector[result.detector] = lost
-            if not (self._camera.apply_late_calibs and is_prompt_sky_batch(key, result.image_type)):
+            if not is_prompt_sky_batch(key, result.image_type):
                 continue
             info = stored_batch.summary.info if stored_batch.summary else {"physical_filter": result.physical_filter}
             metadata = StoredMetadata({**info, "begin": result.begin})
