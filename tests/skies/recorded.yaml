@@ -273,6 +273,13 @@ night_arcsat_astigmatic:
   NGC6791_sdss_u_20190502_082519.fits: usable
   NGC6791_sdss_z_20190502_083732.fits: bad
   alerts: 0 too many
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 night_etscorn_moon:
   1999_LO28_RAW_SET1LIGHT00000002.REDUCED.FIT: good
   1999_LO28_RAW_SET1LIGHT00000003.REDUCED.FIT: good
@@ -286,8 +293,17 @@ night_etscorn_moon:
   1999_LO28_RAW_SET3LIGHT00000005.REDUCED.FIT: usable
   1999_LO28_RAW_SET3LIGHT00000007.REDUCED.FIT: good
   alerts: 0 too many
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 night_focus_sweep:
   alerts: 0 too many
+  as fractions: right
+  cut into CCDs: 'wrong: focus_test_573.fit, focus_test_576.fit'
   focus_test_570.fit: bad, should lead with focus|wide, should say focus
   focus_test_573.fit: bad
   focus_test_576.fit: bad
@@ -307,6 +323,11 @@ night_focus_sweep:
   focus_test_624.fit: bad
   focus_test_627.fit: bad
   focus_test_630.fit: bad
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 night_gj3470:
   AF770685.fits: bad
   AF770733.fits: bad
@@ -335,6 +356,13 @@ night_gj3470:
   AF772125.fits: good
   AF772173.fits: good
   alerts: 0 too many
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 night_hatp32:
   HATP-32171220013343.FITS: usable
   HATP-32171220013612.FITS: good
@@ -495,6 +523,13 @@ night_hd189733:
   CCD Image 882.fit: bad
   CCD Image 894.fit: bad
   alerts: 0 too many
+  as fractions: right
+  cut into CCDs: 'wrong: CCD Image 426.fit'
+  turned: 'wrong: CCD Image 426.fit'
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 night_leitner_tracking_stops:
   2019hsw_VB00000375.fit: good
   2019hsw_VB00000376.fit: bad
@@ -783,6 +818,13 @@ night_xo1:
   XO1-b_z_20250602_060714.fits: bad
   XO1-b_z_20250602_060822.fits: bad
   alerts: 0 too many
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 nites_wide_and_long:
   J17490840-001.fit: usable
 ntt_galaxies:
