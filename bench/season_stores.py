@@ -23,6 +23,10 @@ COPIED_TABLES = ("night_baselines", "trend_values")
 
 def measure_bytes(engine: sa.Engine, products: Path) -> Counter[str]:
     """Return the sizes of the database and of the products, the latter also by category, and the number of files."""
+    if engine.dialect.name == "postgresql":
+        # At the real cadence, autovacuum frees the replaced rows about this often. A fast machine would outrun it.
+        with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
+            connection.exec_driver_sql("VACUUM")
     sizes = Counter(database=DatabaseSize(engine).measure_bytes())
     for folder, _, names in os.walk(products):
         for name in (name for name in names if not name.startswith(".")):

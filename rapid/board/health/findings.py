@@ -249,7 +249,7 @@ def _list_reported_waits(state: WorkState, own_reports: Sequence[StageReport]) -
         )
         for _, name, check in list_failures([process] if process.role == "head" else []):
             if name in {Store.RAWS, Store.RESULTS} and check.first_s >= MAX_UNDECIDED_S:  # A standby would lead by now.
-                yield StageReport(Stage.LISTING, check.first_s, name, f"{process.title}: {check.error}")
+                yield StageReport(Stage.LISTING, check.first_s, name, _locate(check.error, process))
 
 
 def _list_stored_waits(state: WorkState) -> Iterator[StageReport]:
@@ -288,7 +288,7 @@ def _explain_wait(
     """Return a wait with its cause: a store that a process of the role cannot use, or else the last error."""
     stage, own = STAGES_OF_ROLES[role], [process for process in processes if process.role == role]
     causes = [
-        StageReport(stage, 0.0, name, f"{process.title}: {check.error}" if len(own) == 1 else check.error)
+        StageReport(stage, 0.0, name, _locate(check.error, process) if len(own) == 1 else check.error)
         for process, name, check in list_failures(own)
         if name in set(Store) and not list_working(name, own)
     ]
@@ -329,6 +329,10 @@ def _explain(report: StageReport) -> Finding:
     reason = _name_store(report.source, report.error) or "none has succeeded or failed for a minute"
     source = report.source or report.stage
     return Finding(kind, report.stage, source, f"{effect} ({reason}).", action, report.waited_s, report.n_items)
+
+
+def _locate(error: str, process: ProcessReport) -> str:
+    return f"{error.rstrip('.')}, in {process.title}"
 
 
 def _name_store(source: str, error: str) -> str:

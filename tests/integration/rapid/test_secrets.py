@@ -199,7 +199,7 @@ async def send_alerts(outputs: Outputs, receivers: list[dict], folder) -> None:
         await async_wait_until(lambda: all(sender.status.error or sender.status.n_sent for sender in senders))
         stop.set()
         await sending
-    outputs.texts |= {sender.name: f"{sender.status.model_dump_json()} {sender.failure}" for sender in senders}
+    outputs.texts |= {sender.name: sender.status.model_dump_json() for sender in senders}
 
 
 def call_destinations(outputs: Outputs, url: str, folder) -> None:

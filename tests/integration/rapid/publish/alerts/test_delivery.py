@@ -47,7 +47,7 @@ def test_a_default_ntfy_gets_each_text_once_with_its_priority(results, start_pub
     ]
     assert messages[1]["message"].endswith("https://summit.example/alerts/1")
     assert "attachments not allowed" in send.senders[0].status.notes[0]
-    assert send.senders[0].failure is None
+    assert send.senders[0].status.unserved_s == 0
 
 
 @pytest.mark.usefixtures("mosaic")
