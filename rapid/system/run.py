@@ -234,10 +234,11 @@ async def run_worker(settings: RoleSettings, stop: asyncio.Event | None = None) 
 async def _run_worker(settings: RoleSettings, stop: asyncio.Event, role: StartingRole) -> None:
     from rapid.definitions.patterns.worker_pinning import pinned_detectors
     from rapid.system.pools import select_pipelines_to_preload
+    from rapid.worker.fitness import hand_over_pins
     from rapid.worker.messages import ChildSettings
     from rapid.worker.role import Worker
 
-    job_queue, results = role.job_queue, await open_results_with_retries(settings, stop)
+    job_queue = role.job_queue
     camera = load_and_register_camera(settings.camera)
     worker_id = settings.process_name("worker")
     spec = WorkerSpec(
@@ -246,6 +247,12 @@ async def _run_worker(settings: RoleSettings, stop: asyncio.Event, role: Startin
         pinned=pinned_detectors(settings.pinned, camera, worker_id),
         host=os.uname().nodename,
     )
+    handover = asyncio.create_task(hand_over_pins(spec, job_queue, role.monitor.self_check))
+    try:
+        results = await open_results_with_retries(settings, stop)
+    finally:
+        handover.cancel()
+
     child = ChildSettings(
         results_url=settings.results,
         products_url=settings.products,

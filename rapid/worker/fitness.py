@@ -1,6 +1,7 @@
 """Find out whether a worker is fit for work: report what its child has loaded, and make the trials of a resting worker."""
 
 import asyncio
+import contextlib
 import time
 from collections.abc import Sequence
 
@@ -10,15 +11,17 @@ from rapid.base.runtime.store_probe import StoreProbe, find_unavailable
 from rapid.board.health.oddities import RETRY_AFTER_S
 from rapid.board.health.self_check import SelfCheck
 from rapid.definitions.pipeline_kinds import JobKind
-from rapid.errors import Retry
+from rapid.errors import RapidError, Retry
 from rapid.job_queue.client import AsyncJobQueue
-from rapid.job_queue.models import Job
+from rapid.job_queue.models import Job, WorkerSpec
 from rapid.worker.children import PayloadChildren
 from rapid.worker.process import ChildDiedError
 
 log = structlog.get_logger()
 
 RECORD_INTERVAL_S = 2.0
+
+HANDOVER_INTERVAL_S = 2.5
 
 
 class WorkerFitness:
@@ -79,3 +82,14 @@ class WorkerFitness:
             return "", None
         await self._children.kill_active()  # A new child sees repaired files and packages.
         return str(error.get("message") or error.get("code")), None
+
+
+async def hand_over_pins(spec: WorkerSpec, job_queue: AsyncJobQueue, self_check: SelfCheck) -> None:
+    """Rest until cancelled, while a pinned worker cannot start. Otherwise no other pinned worker would take its jobs."""
+    while spec.pinned:
+        await asyncio.sleep(HANDOVER_INTERVAL_S)
+        if not self_check.fault:
+            continue
+        with contextlib.suppress(RapidError):
+            if job := await job_queue.claim(spec.model_copy(update={"fault": self_check.fault}), timeout_s=0):
+                await job_queue.release(job)  # It is the last worker of its pool.

@@ -8,6 +8,7 @@ from typing import NamedTuple
 
 from rapid.base.runtime.progress import Stage
 from rapid.board.health.reports import ROLLOUT, Check, ProcessReport
+from rapid.errors import Store
 
 MIN_OVERLAP_S = 5.0
 """Time for which one process must have failed while another worked. At the ends of an outage, they differ for less."""
@@ -39,8 +40,9 @@ def list_failures(reports: Sequence[ProcessReport]) -> Iterator[tuple[ProcessRep
 
 
 def list_working(name: str, reports: Sequence[ProcessReport]) -> list[ProcessReport]:
-    """Return the processes whose last check of something has succeeded."""
-    return [report for report in reports if name in report.checks and not report.checks[name].error]
+    """Return the processes whose last check of something has succeeded. A head does not try to write products."""
+    witnesses = [report for report in reports if name != Store.PRODUCTS or report.role != "head"]
+    return [report for report in witnesses if name in report.checks and not report.checks[name].error]
 
 
 def measure_overlap_s(name: str, first: ProcessReport, second: ProcessReport) -> float:

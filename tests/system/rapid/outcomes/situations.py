@@ -1,56 +1,21 @@
-"""Whether work has stopped follows from its outcome: stoppages of separate roles raise an alert, and their lookalikes do not."""
+"""Bring about a situation in separate roles, while exposures go on."""
 
 import contextlib
 import os
 import signal
 import threading
-import time
 from collections.abc import Iterator
 
 import psycopg
-import pytest
 
-from rapid.board.health.findings import FindingKind
 from tests.integration.rapid.publish.consdb_server import serve_consdb
 from tests.support.fleet import CAMERA, Fleet, open_fleet
 from tests.support.paths import ROOT
 from tests.support.postgres import serve_postgres
-from tests.support.waiting import wait_until
 from tests.system.rapid.test_stoppages import STOPPAGE_RULES, failing_postgresql, with_file
-
-pytestmark = [pytest.mark.slow("an alert follows a stoppage after a minute"), pytest.mark.timeout(900)]
 
 ROLES = ("head-a", "gather-a", "worker-a", "worker-b", "publish")
 CADENCE_S = 15.0
-WATCHED_S = 90.0
-"""Time for which a healthy system must stay silent, which is longer than any stoppage takes to be told."""
-
-STOPPAGES = [
-    ("payload hangs", FindingKind.STUCK_JOBS, "Jobs cannot finish"),
-    ("payload killed", FindingKind.STUCK_JOBS, "Jobs cannot finish"),
-    ("payload full", FindingKind.STUCK_JOBS, "No space left"),
-    ("frozen worker-a worker-b", FindingKind.STUCK_JOBS, "Jobs cannot finish"),
-    ("frozen gather-a", FindingKind.NO_GATHER, "No gather"),
-    ("frozen head-a", FindingKind.NO_HEAD, "new raws are not found"),
-    ("killed publish", FindingKind.SERVICE, "No publisher"),
-    ("frozen publish", FindingKind.SERVICE, "No publisher"),
-    ("ConsDB answers 500", FindingKind.SERVICE, "500"),
-    ("a table is locked", FindingKind.SHARED_STORE, "The results store fails"),
-    ("an odd worker and no gather", FindingKind.NO_GATHER, "No gather"),
-]
-LOOKALIKES = [
-    "no exposures",
-    "payload long",
-    "a moving backlog",
-    "restarted worker-a worker-b",
-    "restarted gather-a",
-    "restarted head-a",
-    "restarted publish",
-    "killed worker-a",
-    "a short outage of the database",
-    "a short outage of the products",
-    "ConsDB fails briefly",
-]
 
 
 def pause(duration_s: float) -> None:
@@ -140,37 +105,6 @@ def interrupt_briefly(fleet: Fleet, situation: str) -> None:
         with with_file(products, "A file is in its place."):
             pause(20)
         away.rename(products)
-
-
-@pytest.mark.parametrize(("situation", "kind", "cause"), STOPPAGES, ids=[row[0] for row in STOPPAGES])
-def test_a_stoppage_is_told_once_with_its_cause(tmp_path, monkeypatch, situation, kind, cause):
-    with play(situation, tmp_path, monkeypatch) as fleet:
-
-        def list_stoppages() -> list:
-            findings = fleet.list_findings()
-            return [one for one in findings if one.kind is not FindingKind.ODD_PROCESS]
-
-        if "publish" in situation:  # Nobody can send the alert, so the status must tell.
-            wait_until(
-                lambda: any(one.is_lasting for one in list_stoppages()), "the finding", timeout_s=240, interval_s=1
-            )
-        else:
-            wait_until(lambda: list_told(fleet), "the alert", timeout_s=240, interval_s=1)
-            (alert,) = list_told(fleet)
-            assert cause in alert["text"]
-
-        assert [finding.kind for finding in list_stoppages()] == [kind]
-        assert fleet.run("status").lower().count(cause.lower()) == 1
-
-
-@pytest.mark.parametrize("situation", LOOKALIKES)
-def test_a_healthy_system_stays_silent(tmp_path, monkeypatch, situation):
-    with play(situation, tmp_path, monkeypatch) as fleet:
-        end_s = time.monotonic() + WATCHED_S
-        while time.monotonic() < end_s:
-            assert not [finding.text for finding in fleet.list_findings() if finding.is_lasting]
-            pause(2)
-        assert not list_told(fleet)
 
 
 def list_told(fleet: Fleet) -> list[dict]:
