@@ -285,7 +285,7 @@ def advise(
             return replace(advice, message=_describe_mismatch(follower.mismatch, "A move would not explain that."))
         if not (model.depth or newest.ring_diameter) and _is_counter_reset(advice, unit):
             return replace(unknown, message=f"The stars are too sharp for so large a move. {_RESET} Run a focus sweep.")
-        if is_wrong and history.n_wrong == 1 and not (newest.ring_diameter or newest.has_flat_tops):
+        if is_return and history.n_wrong == 1 and not (newest.ring_diameter or newest.has_flat_tops):
             message = "The stars are wider since the focuser moved, from seeing or focus. Take another exposure."
             return replace(advice, action=FocusAction.STAY, message=message, is_unconfirmed=True)
         return replace(

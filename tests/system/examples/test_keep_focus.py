@@ -76,6 +76,7 @@ def test_the_script_brings_a_drifting_focus_back(tmp_path):
 
             assert run_script()[0].startswith("Leave the focuser")
             move(indi, indi.position - 12_000)
+            assert "Take another exposure" in run_script()[0]
             run_script()
             assert indi.position == pytest.approx(find_best_focus(-3), abs=TOLERANCE)
 
