@@ -113,7 +113,7 @@ spec:
         summary: There are failed jobs.
         description: Run rapid jobs failed and rapid jobs show JOB, then retry or discard them.
     - alert: RapidQuarantine
-      expr: sum((rapid_raws_quarantined_total unless rapid_raws_quarantined_total offset 10m) or increase(rapid_raws_quarantined_total[10m])) > 10
+      expr: sum(increase(rapid_raws_quarantined_total[10m])) > 10
       for: 0m
       labels:
         severity: warning
@@ -128,6 +128,14 @@ spec:
       annotations:
         summary: Many jobs of a pipeline fail.
         description: Run rapid jobs failed. Check whether there was an update.
+    - alert: RapidOddProcess
+      expr: max by (process, host) (rapid_odd_process) > 0
+      for: 1m
+      labels:
+        severity: warning
+      annotations:
+        summary: A process fails where others succeed, or has other definitions than the head.
+        description: Run rapid status, which gives its error. Others do its work meanwhile.
     - alert: RapidWorkerSilent
       expr: max by (worker) (rapid_worker_heartbeat_age_seconds) > 60
       for: 2m
