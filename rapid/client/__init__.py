@@ -349,7 +349,8 @@ class _Client:
         search = find_verdict(self._request_commands, exposure, by=self._author, timeout_s=timeout_s)
         verdict = yield from with_retries(search, timeout_s)
         if verdict is None:
-            raise NoAnswerError(f"no verdict within {timeout_s:g} s", exposure_id=exposure)
+            subject = f" on the file {exposure[:200]!r}" if isinstance(exposure, str) else ""
+            raise NoAnswerError(f"no verdict{subject} within {timeout_s:g} s", exposure_id=exposure)
         return verdict
 
     @operation
@@ -413,6 +414,8 @@ class RapidClient(_Client, BlockingSession):
 
     def request(self, *, accept_s: float = ACCEPT_S, **fields: Any) -> Request:
         """Submit a request; see `make_spec` for the fields. ``exposures`` may also have the names of files.
+
+        The call waits up to a minute for the verdict on such a file, which may only just have been written.
 
         Parameters
         ----------

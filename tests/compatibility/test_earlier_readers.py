@@ -22,7 +22,7 @@ def test_a_shared_document_has_no_field_or_value_that_earlier_releases_refuse(do
         if name == "ExposureAnswer":  # The test of a stored answer checks where these are.
             words -= {"actions", "current_grade"}
         if name in {"RequestAnswer", "Selection"}:  # The next test checks that it is packed.
-            words.discard("verdict")
+            words -= {"verdict", "actions"}
         refused = words - accepted.get(name, words)
         assert not refused, f"{name}: put {refused} where earlier releases accept it, such as metrics, info or evidence"
 

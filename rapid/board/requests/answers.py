@@ -103,4 +103,5 @@ class RequestAnswer(RequestModel):
     campaign: CampaignAnswer | None = None
     analysis: AnalysisAnswer | None = added_field("The report of an analysis.")
     verdict: ExposureVerdict | None = added_field("The verdict that was looked up.")
+    actions: tuple[Action, ...] | None = added_field("The actions of that verdict.")
     notes: tuple[str, ...] = ()

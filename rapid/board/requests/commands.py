@@ -323,18 +323,21 @@ class RequestCommands:
             Raised if another head is the leader.
         """
         end_state = "refused" if record.state is RequestState.REFUSED else "final" if record.state.is_final else ""
+        keep_ms = REDIS_RETENTION_MS if end_state else 2 * REDIS_RETENTION_MS
+        answer = [_encode_answer(record)] if record.has_added_fields or record.answer else []
         now_ms = yield self._fcall(
             "request_put",
             lead_token,
             record.request_id,
             _encode_record(record),
             RequestChange.of(record).model_dump_json(),
-            REFUSED_TTL_MS if end_state == "refused" else REDIS_RETENTION_MS if end_state else 2 * REDIS_RETENTION_MS,
+            REFUSED_TTL_MS if end_state == "refused" or record.is_look_up else keep_ms,
             end_state,
             counter,
             " ".join(record.tickets),
             " ".join(dealt_with),
-            *([_encode_answer(record)] if record.has_added_fields or record.answer else []),
+            *answer,
+            *(["unlisted"] if record.is_look_up else []),
         )
         return int(now_ms)
 

@@ -279,6 +279,11 @@ class RequestRecord(RequestModel):
     answer: RequestAnswer | None = None
     error: RequestFault | None = None
 
+    @property
+    def is_look_up(self) -> bool:
+        """Whether it only reads a verdict. Scripts do so for every exposure, so it is neither listed nor archived."""
+        return self.spec is not None and self.spec.select.verdict is not None
+
     def to_stored(self) -> dict[str, Any]:
         """Return the record as a document that earlier releases can read too.
 

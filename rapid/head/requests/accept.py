@@ -284,7 +284,8 @@ class RequestIntake:
         )
         handler = make_request_handler(record, detectors, self._context)
         await handler.find_exposures(now_ms)
-        await asyncio.to_thread(self._archive.put, record.model_copy(update={"members": handler.fixed_members}))
+        if not record.is_look_up:
+            await asyncio.to_thread(self._archive.put, record.model_copy(update={"members": handler.fixed_members}))
         self._open_requests.add(handler)
         await self._request_queue.put(
             record, lead_token=self._context.fencing_token, counter="requests_accepted", dealt_with=(entry.entry_id,)

@@ -18,11 +18,11 @@ class VerdictRequestHandler(RequestHandler):
 
     async def advance(self, now_ms: int) -> None:  # noqa: ARG002 - independent of the time
         """Look the verdict up, and end the request."""
-        self.answer = RequestAnswer(is_complete=False)
+        self.answer = RequestAnswer(is_complete=False, notes=("No exposure of this name has a verdict yet.",))
         if summary := await asyncio.to_thread(self._find_summary, str(self.spec.select.verdict)):
             for grades in (await self._grade([summary])).values():
                 verdict = make_exposure_verdict(summary).model_copy(update={"current_grade": grades.current})
-                self.answer = RequestAnswer(is_complete=True, verdict=verdict)
+                self.answer = RequestAnswer(is_complete=True, verdict=verdict, actions=verdict.actions)
         await self.end(RequestState.DONE, None)
 
     def _find_summary(self, name: str) -> ExposureSummary | None:

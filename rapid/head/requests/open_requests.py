@@ -99,7 +99,7 @@ class OpenRequests:
     async def publish(self, record: RequestRecord) -> None:
         """Write a request's record to Redis as it is, and also to the results store if the request has ended."""
         counter_name = ""
-        if record.state.is_final:
+        if record.state.is_final and not record.is_look_up:
             # Write to the results store first: a published end must survive a flush of Redis.
             await asyncio.to_thread(self.archive.put, record)
             counter_name = f"requests_{record.state.value}"

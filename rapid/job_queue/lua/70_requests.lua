@@ -32,8 +32,8 @@ local function remove_from_inbox(c, ids)
 end
 
 -- request_put: KEYS prefix, inbox. ARGV the head's fencing token, id, document, change (JSON), keep_ms, how it ended ('',
--- 'final', 'refused'), counter to increment or '', tickets (separated by spaces), inbox entries to remove (likewise), and
--- the answer for the sender if it differs from the document. Returns the job queue's time.
+-- 'final', 'refused'), counter to increment or '', tickets (separated by spaces), inbox entries to remove (likewise),
+-- the answer for the sender if it differs from the document, and optionally 'unlisted'. Returns the job queue's time.
 register_freeing('rapid_v1_request_put', function(keys, args)
   local c, id, document, change, keep_ms, ended = context(keys), args[2], args[3], args[4], args[5], args[6]
   local P = c.P
@@ -48,7 +48,7 @@ register_freeing('rapid_v1_request_put', function(keys, args)
       local oldest = redis.call('RPOP', P .. 'requests_refused')
       redis.call('DEL', P .. 'request:' .. oldest, P .. 'request_log:' .. oldest, P .. 'answer:' .. oldest)
     end
-  else
+  elseif args[11] ~= 'unlisted' then
     redis.call('ZADD', P .. 'requests_recent', 'NX', c.now, id)
     redis.call('ZREMRANGEBYRANK', P .. 'requests_recent', 0, -1 - REQUESTS_KEPT)
   end

@@ -138,10 +138,12 @@ def test_everybody_gets_the_same_verdict_whatever_others_ask_for(observatory, se
         verdict = client.next_verdict(exposure, timeout_s=60)
         (answer,) = client.request(exposures=exposure).wait(120).exposures
         (plain,) = observatory.ask_without_our_package({"select": {"exposures": [exposure]}})["exposures"]
+        looked_up = observatory.ask_without_our_package({"select": {"verdict": exposure}})
         headline = observatory.get(f"exposures/{exposure}")["row"]["headline"]
 
         assert describe_verdict(verdict) == describe_verdict(answer.verdict) == expected
         assert describe(plain["verdict"]["judgement"], expected[1], plain["actions"]) == expected
+        assert looked_up["actions"] == plain["actions"]
         assert verdict.current_grade == answer.current_grade == plain["current_grade"]
         if exposure in corrected:
             assert verdict.current_grade == "bad"
@@ -149,3 +151,4 @@ def test_everybody_gets_the_same_verdict_whatever_others_ask_for(observatory, se
             assert verdict.current_grade == headline["mark"]
         if headline["mark"] == expected[0] == "bad":
             assert describe(headline["mark"], headline["cause"], headline["actions"]) == expected
+    assert not any(record.is_look_up for record in client.recent())
