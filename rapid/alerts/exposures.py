@@ -36,6 +36,9 @@ UNCONFIRMED_NOTE = " The master of this series is used only if the sky or a seco
 MAX_HISTORY_PAGES = 5
 """Maximum number of pages of summaries that a starting head reads to find an on-sky exposure before the calibrations."""
 
+MAX_LIVE_DELAY = timedelta(minutes=10)
+"""Time from an exposure to its summary up to which its clock can be compared with that of an acknowledgement."""
+
 
 @dataclass(frozen=True)
 class AlertExposure:
@@ -135,9 +138,10 @@ class AlertExposure:
 
     @property
     def orders(self) -> list[Order]:
-        """Its actions, with the time at which it began by our clock."""
+        """Its actions, with the time at which it began by our clock. That is unknown in a replay or an archive."""
+        is_live = abs(self.summarised_at - self.taken_at) <= MAX_LIVE_DELAY
         exposed_at = self.taken_at - timedelta(seconds=StoredMetadata(self.values).exposure_time_s or 0.0)
-        return [Order(**dict(action), exposed_at=exposed_at) for action in self.actions]
+        return [Order(**dict(action), exposed_at=exposed_at if is_live else None) for action in self.actions]
 
     def list_acknowledged(self, alerts: Sequence[Alert]) -> list[Order]:
         """Return those of its orders that somebody has acknowledged in one of the firing alerts."""
