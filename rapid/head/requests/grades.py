@@ -6,7 +6,6 @@ from typing import Any, NamedTuple
 
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.stores.nightlog.night import read_observer_grades
-from rapid.stores.results.features import FeatureStore
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -59,6 +58,7 @@ def _judge_with_limits(
     summary: ExposureSummary, own_limits: Mapping[str, Any], results: ResultsStore, requirements: Path | None
 ) -> Verdict | None:
     from rapid.judging.verdicts import judge_summary  # A head starts faster without the rules.
+    from rapid.stores.results.features import FeatureStore
 
     if own_limits.items() <= summary.control.items() or (features := FeatureStore(results.engine).get(summary)) is None:
         return None

@@ -3,10 +3,12 @@
 import gc
 import subprocess
 import sys
+from types import SimpleNamespace
 
 import pytest
 
 from rapid.worker.child import work
+from rapid.worker.messages import ChildReply
 
 pytestmark = pytest.mark.slow("starts new interpreters")
 
@@ -46,7 +48,11 @@ def test_a_role_collects_garbage_once_it_has_started() -> None:
 def test_a_payload_process_collects_garbage_from_its_first_job_on() -> None:
     gc.disable()
     states = []
-    work(None, [], lambda response: states.append((response.ready, gc.isenabled())))
+    work(
+        SimpleNamespace(greeting=ChildReply(ready=True)),
+        [],
+        lambda response: states.append((response.ready, gc.isenabled())),
+    )
     assert states == [(True, True)]
 
 
