@@ -227,7 +227,7 @@ class Summit:
         return {stage: np.subtract(clocks, start).tolist() for stage, clocks in self._timeline.items()}
 
     async def _fail_all(self) -> None:
-        worker, job_queue = WorkerSpec(worker_id="failing"), self._connect()
+        worker, job_queue = WorkerSpec(worker_id="failing", fault=""), self._connect()
         try:
             while True:
                 job = await job_queue.claim(worker, timeout_s=TIMEOUT_S)
@@ -239,7 +239,8 @@ class Summit:
             await job_queue.close()
 
     async def _stand_in(self, number: int, slowdown: float = 1) -> None:
-        worker, job_queue = WorkerSpec(worker_id=f"stand-in-{number}"), self._connect()
+        fault = "" if self._has_odd_workers else None  # Only a worker that names its fault makes trials, and rests.
+        worker, job_queue = WorkerSpec(worker_id=f"stand-in-{number}", fault=fault), self._connect()
         try:
             while True:
                 if (job := await job_queue.claim(worker, timeout_s=TIMEOUT_S)) is None:

@@ -139,6 +139,12 @@ def _format_newest_exposure(newest_exposure: dict[str, Any], camera: str | None,
     return [*lines, f"Last hour, {recent.last_hour}"] if recent.last_hour else lines
 
 
+def _is_told(problem: str, alerts: list[str]) -> bool:
+    """Return whether an alert names the cause of a problem, perhaps with another action."""
+    cause = problem.partition(". ")[0].casefold()
+    return any(cause in alert.casefold() for alert in alerts)
+
+
 def _format_problems_and_alerts(problems: list[str], alerts: list[str] | None) -> list[str]:
     """Return the lines about problems and alerts. ``alerts`` is None if there is no results store to read them from."""
     lines = [*problems, *(alerts or ())]
@@ -298,7 +304,7 @@ def status(
             due = read_due(time.monotonic() // REFRESH_S)
             causes = _find_causes_of_delay(job_queue, due)
             problems = [
-                *(cause for cause in causes if cause.casefold() not in "\n".join(alerts or ()).casefold()),
+                *(cause for cause in causes if not _is_told(cause, alerts or [])),
                 *(disk.describe() for disk in without_alert if disk.is_nearly_full),
             ]
             newest_exposure, recent = read_newest()
