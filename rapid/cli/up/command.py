@@ -86,6 +86,7 @@ def up(
     begin_startup()
     from rapid.definitions.pipeline.store import default_pipeline_registry
     from rapid.system.camera import load_and_register_camera
+    from rapid.system.limit_files import check_requirements
     from rapid.system.pools import find_dedicated_pools
     from rapid.system.running_system import remember_fwhm_limit
     from rapid.system.scaling import WorkerScaler, get_max_workers
@@ -111,6 +112,8 @@ def up(
     settings, folders = resolve_raws(settings)
     settings = resolve_camera(settings, folders)
     check_definitions(settings)
+    if settings.requirements:  # Otherwise several roles would each fail at it, and be restarted.
+        check_requirements(settings)
     prepare_stores(settings, folders, pings_redis=redis is None)
     settings, sign_in = prepare_access(settings)
     remember_fwhm_limit(settings.data, settings.max_fwhm_arcsec)
