@@ -93,12 +93,12 @@ async function dropExcluded(amplifiers) {
  * @param {ExposureRow} row
  * @returns {HTMLElement[]}
  */
-export function makeActions({ components, amplifier_names: names }, row) {
+export function makeActions({ components, amplifier_names: names, focus_correction_um: correctionUm }, row) {
   if (row.headline.mark === "in_work") return [];
 
   const past = listAcknowledged(row);
-  const move = row.headline.actions.find(({ code, text }) => code === "move_hexapod" && !past.includes(text));
-  const buttons = move?.value == null || isOutdated(row) ? [] : [makeCopyButton(move.value)];
+  const isAcknowledged = row.headline.actions.some(({ code, text }) => code === "move_hexapod" && past.includes(text));
+  const buttons = correctionUm === null || isAcknowledged || isOutdated(row) ? [] : [makeCopyButton(correctionUm)];
   const amplifiers = components.filter((component) => component.amplifier);
   if (!amplifiers.length) return buttons;
   const label = amplifiers.length === 1 ? "Exclude this amplifier…" : `Exclude ${amplifiers.length} amplifiers…`;
