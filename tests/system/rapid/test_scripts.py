@@ -142,7 +142,8 @@ def test_everybody_gets_the_same_verdict_whatever_others_ask_for(observatory, se
         headline = observatory.get(f"exposures/{exposure}")["row"]["headline"]
 
         assert describe_verdict(verdict) == describe_verdict(answer.verdict) == expected
-        assert describe(plain["verdict"]["judgement"], expected[1], plain["actions"]) == expected
+        plain_cause = next((cause["kind"] for cause in plain["verdict"]["causes"]), None)
+        assert describe(plain["verdict"]["judgement"], plain_cause, plain["actions"]) == expected
         assert looked_up["actions"] == plain["actions"]
         assert verdict.current_grade == answer.current_grade == plain["current_grade"]
         if exposure in corrected:
