@@ -9,6 +9,7 @@ import httpx
 import pytest
 import redis
 
+from payloads.verdict.verdict import Verdict
 from rapid.client import RapidClient
 from rapid.system.running_system import read_running_settings
 from tests.system.docs.newcomer import Newcomer
@@ -102,8 +103,7 @@ def describe(grade, cause, actions):
 
 
 def describe_verdict(verdict):
-    cause = verdict.causes[0].kind if verdict.causes else None
-    return describe(verdict.judgement, cause, [action.model_dump() for action in verdict.actions])
+    return describe(verdict.judgement, verdict.main_cause, [action.model_dump() for action in verdict.actions])
 
 
 @pytest.mark.parametrize("seed", range(3))
@@ -142,14 +142,13 @@ def test_everybody_gets_the_same_verdict_whatever_others_ask_for(observatory, se
         headline = observatory.get(f"exposures/{exposure}")["row"]["headline"]
 
         assert describe_verdict(verdict) == describe_verdict(answer.verdict) == expected
-        plain_cause = next((cause["kind"] for cause in plain["verdict"]["causes"]), None)
-        assert describe(plain["verdict"]["judgement"], plain_cause, plain["actions"]) == expected
+        plain_verdict = Verdict.model_validate(plain["verdict"])
+        assert describe(plain_verdict.judgement, plain_verdict.main_cause, plain["actions"]) == expected
         assert looked_up["actions"] == plain["actions"]
         assert verdict.current_grade == answer.current_grade == plain["current_grade"]
         if exposure in corrected:
             assert verdict.current_grade == "bad"
         else:
             assert verdict.current_grade == headline["mark"]
-        if headline["mark"] == expected[0] == "bad":
             assert describe(headline["mark"], headline["cause"], headline["actions"]) == expected
     assert not any(record.is_look_up for record in client.recent())

@@ -13,6 +13,7 @@ pytestmark = pytest.mark.skipif(not shutil.which("promtool"), reason="needs prom
 
 SUMMARIES = 'rapid_arrival_to_gather_seconds_bucket{{pipeline="{}",le="{}"}}'
 FINDING = 'rapid_finding_wait_seconds{{kind="{}",stage="{}",source="{}"}}'
+CORRUPT_RAWS = 'rapid_raws_quarantined_total{code="raw_corrupt"}'
 STEADY, GROWING, NONE = "1x40", "0+2x40", "0x40"
 
 
@@ -36,7 +37,8 @@ NIGHTS = {
     "a long exposure": (IDLE | {"rapid_gathers_due": STEADY}, None),
     "a long backlog": (HEALTHY | {'rapid_queue_jobs{class="backlog",pool="science"}': "90000-100x40"}, None),
     "slow verdicts": (HEALTHY | count_summaries("quicklook", is_slow=True), "RapidSlowGather"),
-    "a first burst": (HEALTHY | {'rapid_raws_quarantined_total{code="raw_corrupt"}': "_x35 189x4"}, "RapidQuarantine"),
+    "a first burst": (HEALTHY | {CORRUPT_RAWS: "0x35 189x4"}, "RapidQuarantine"),
+    "a failed scrape after an old burst": (HEALTHY | {CORRUPT_RAWS: "189x28 stale 189x10"}, None),
     "a full Redis": (IDLE | {"rapid_board_up": NONE}, "RapidBoardAway"),
     "no gather": (IDLE | {FINDING.format("no_gather", "gather", "gather"): "60x40"}, "RapidNoSummaries"),
     "an unknown cause": (IDLE | {FINDING.format("stopped", "enqueuing", "enqueuing"): "0+60x40"}, "RapidWorkStopped"),

@@ -133,7 +133,7 @@ def test_only_a_listed_site_can_embed_the_page_and_receive_pointer_and_key_event
         finally:
             room.shutdown()
     inside = page.frame_locator("iframe >> nth=0")
-    expect(inside.locator("#zoom-note")).to_contain_text("corrected")
+    expect(inside.locator("#zoom-note")).to_contain_text("no flat")
     inside.locator("#mosaic .pixels").click()
     page.keyboard.press("q")
     heard = page.wait_for_function("heard.key && heard").json_value()
