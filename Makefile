@@ -2,6 +2,7 @@
 PYTHON ?= python3
 VENV   := .venv
 BIN    := $(VENV)/bin
+BASE   := $(VENV)/.product
 STAMP  := $(VENV)/.installed
 WARM   := $(VENV)/.compiled
 ARGS   ?=
@@ -19,13 +20,20 @@ help: ## Show the targets
 
 install: $(WARM) ## Put everything into .venv from the lock file, and compile the kernels
 
-$(STAMP): requirements-bootstrap.lock requirements-test.lock pyproject.toml
+INSTALL_PROJECT := $(BIN)/uv pip install --quiet --python $(BIN)/python --no-deps --no-build-isolation --editable .
+
+$(BASE): requirements-bootstrap.lock requirements.lock pyproject.toml
 	@test -x $(BIN)/python || $(PYTHON) -c 'import sys; sys.exit("Python 3.11 or newer is needed, this is " + sys.version.split()[0] if sys.version_info < (3, 11) else 0)'
 	@echo "Installing into $(VENV), once: some minutes, most of them for downloads"
 	@test -x $(BIN)/python || $(PYTHON) -m venv $(VENV)
 	@$(BIN)/python -m pip install --quiet --disable-pip-version-check --require-hashes -r requirements-bootstrap.lock
+	@$(BIN)/uv pip install --quiet --python $(BIN)/python --require-hashes -r requirements.lock
+	@$(INSTALL_PROJECT)
+	@touch $@
+
+$(STAMP): $(BASE) requirements-test.lock
 	@$(BIN)/uv pip sync --quiet --python $(BIN)/python --require-hashes requirements-test.lock
-	@$(BIN)/uv pip install --quiet --python $(BIN)/python --no-deps --no-build-isolation --editable .
+	@$(INSTALL_PROJECT)
 	@touch $@
 
 $(WARM): $(STAMP)
@@ -33,8 +41,8 @@ $(WARM): $(STAMP)
 	@$(BIN)/python -c 'import $(LOADED)' & $(BIN)/rapid warm-up > /dev/null || echo "Kernels were not compiled; the first start will do it"; wait
 	@touch $@
 
-# The demo does not wait for all kernels. It compiles those of its first exposure first.
-demo: $(STAMP) ## Play a simulated night through the whole system (ARGS=--exit to end by itself)
+# The demo waits neither for the tests' packages nor for all kernels. It compiles those of its first exposure first.
+demo: $(BASE) ## Play a simulated night through the whole system (ARGS=--exit to end by itself)
 	@$(BIN)/rapid demo $(ARGS)
 
 DOCS := build/docs
