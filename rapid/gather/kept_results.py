@@ -21,14 +21,13 @@ from rapid.stores.results.provenance import summarise_provenance
 
 def keep_results(gather_job: GatherJob, results: Sequence[DetectorResult]) -> GatherJob:
     """Return a gather job in which every detector with a stored result is finished."""
-    kept = {result.detector: result.metrics for result in results if result.detector not in gather_job.finished}
-    statuses = {detector: _describe_kept(gather_job.detectors.get(detector)) for detector in kept}
+    kept = {result.detector for result in results} - gather_job.finished
+    statuses = {detector: _describe_kept(gather_job.detectors.get(detector)) for detector in sorted(kept)}
     return gather_job.model_copy(
         update={
             "expected": gather_job.expected.union(kept),
             "finished": gather_job.finished.union(kept),
             "detectors": gather_job.detectors | statuses,
-            "results": gather_job.results | kept,
         }
     )
 

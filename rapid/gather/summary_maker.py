@@ -88,8 +88,7 @@ class SummaryMaker:
     def make_summary(self, gather_job: GatherJob) -> ExposureSummary:
         """Make and store one version of a summary. If its mosaics are pending, call `draw_pending_mosaics` later."""
         start_s = time.perf_counter()
-        gather_job = gather_job.model_copy(update={"results": {}})  # The database has the metrics.
-        summary = summarise(gather_job, run=gather_job.batch.run)
+        summary = summarise(gather_job.model_copy(update={"results": {}}), run=gather_job.batch.run)
         marks = self._due.list_marks_of(summary) if summary.version > 1 else []
         summary = self._summarise_stored(gather_job, summary, start_s=start_s)
         self._due.clear(due_summary, marks)
@@ -97,20 +96,17 @@ class SummaryMaker:
 
     def _summarise_stored(self, gather_job: GatherJob, summary: ExposureSummary, *, start_s: float) -> ExposureSummary:
         stored_results = self.recent_results.results_of(summary)
-        gather_job = _add_stored_metrics(gather_job, stored_results)
-        summary = summarise(gather_job, run=gather_job.batch.run)
-
         for previous in self._list_marked_predecessor(summary):
             gather_job = keep_marks(gather_job, stored_results, previous)
-            summary = summarise(gather_job, run=gather_job.batch.run)
 
         earlier: list[ExposureSummary] = []
         if summary.version > 1 and any(result.detector not in gather_job.finished for result in stored_results):
             earlier = self._results.earlier_versions(summary)
             gather_job = keep_results(gather_job, stored_results)
-            summary = summarise(gather_job, run=gather_job.batch.run)
 
         detector_results = [result for result in stored_results if result.detector in gather_job.finished]
+        metrics = {result.detector: without_afterburner(result).metrics for result in detector_results}
+        summary = summarise(gather_job.model_copy(update={"results": metrics}), run=gather_job.batch.run)
         if earlier and (unchanged := find_unchanged(summary, detector_results, earlier)):
             return self._repeat(unchanged, summary)
         return self._complete(summary, detector_results, start_s=start_s)
@@ -232,16 +228,6 @@ class SummaryMaker:
         summary.metrics |= field_metrics(camera, {result.detector: result.metrics for result in detector_results})
         summary.metrics |= moon_metrics(summary.info, camera)
         summary.metrics |= sky_brightness(summary.metrics, summary.info, pixel_scale_arcsec=camera.pixel_scale_arcsec)
-
-
-def _add_stored_metrics(gather_job: GatherJob, results: Iterable[DetectorResult]) -> GatherJob:
-    """Return a gather job with the stored metrics."""
-    stored = {
-        result.detector: without_afterburner(result).metrics
-        for result in results
-        if result.detector in gather_job.finished
-    }
-    return gather_job.model_copy(update={"results": stored})
 
 
 def _add_provenance(summary: ExposureSummary, detector_results: Iterable[DetectorResult], *, start_s: float) -> None:
