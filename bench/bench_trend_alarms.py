@@ -23,9 +23,10 @@ sys.path.insert(0, str(Path(__file__).parent.parent))
 
 from payloads.trend.decompose import Scale
 from payloads.trend.findings import Kind
-from payloads.trend.models import SeriesArrays, SeriesKey, day_obs_of_ordinal, day_obs_to_date
+from payloads.trend.models import SeriesArrays, SeriesKey, day_obs_of_ordinal
 from payloads.trend.policy import site_policy
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.stores.results.store import open_results
 from rapid.stores.trends.search import WARM_UP_DAYS, WINDOW_DAYS, TrendSearch
 from replay.simulated.trends import METRICS, list_channels, simulate

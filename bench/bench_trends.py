@@ -23,8 +23,8 @@ import numpy as np
 sys.path.insert(0, str(Path(__file__).parent.parent))
 
 from payloads.trend.channels import Channels
-from payloads.trend.models import day_obs_to_date
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.stores.results.store import open_results
 from rapid.stores.trends.search import TrendSearch
 from rapid.stores.trends.store import TrendStore

@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 from urllib.parse import quote
 
+import erfa
 import numpy as np
 import yaml
 from numpy.typing import ArrayLike, NDArray
@@ -145,14 +146,9 @@ def tiles_around(ra_deg: float, dec_deg: float, radius_deg: float) -> Iterator[t
 def separation_deg(
     ra_deg: float, dec_deg: float, other_ra_deg: ArrayLike, other_dec_deg: ArrayLike
 ) -> NDArray[np.float64]:
-    """Return angular distances from the haversine formula, which is accurate for small ones."""
-    dec_rad, other_dec_rad = math.radians(dec_deg), np.radians(np.asarray(other_dec_deg, dtype=np.float64))
-    half_ra_difference_rad = np.radians(np.asarray(other_ra_deg, dtype=np.float64) - ra_deg) / 2
-    haversine = (
-        np.sin((other_dec_rad - dec_rad) / 2) ** 2
-        + math.cos(dec_rad) * np.cos(other_dec_rad) * np.sin(half_ra_difference_rad) ** 2
-    )
-    return np.asarray(np.degrees(2 * np.arcsin(np.sqrt(np.clip(haversine, 0.0, 1.0)))))
+    """Return the angular distances from one position to others."""
+    other_ra, other_dec = np.radians([other_ra_deg, other_dec_deg], dtype=np.float64)
+    return np.asarray(np.degrees(erfa.seps(math.radians(ra_deg), math.radians(dec_deg), other_ra, other_dec)))
 
 
 def select_stars(stars: CatalogueStars, ra_deg: float, dec_deg: float, radius_deg: float) -> CatalogueStars:

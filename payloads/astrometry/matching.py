@@ -13,6 +13,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
+import erfa
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
@@ -91,14 +92,11 @@ def project(ra_deg: ArrayLike, dec_deg: ArrayLike, *, centre_ra_deg: float, cent
     points : ndarray of shape (n, 2), arcsec
         To the east and to the north; NaN for positions a quarter of the sky away or more.
     """
-    ra = np.radians(np.atleast_1d(np.asarray(ra_deg, np.float64)) - centre_ra_deg)
-    dec = np.radians(np.atleast_1d(np.asarray(dec_deg, np.float64)))
-    sin0, cos0 = math.sin(math.radians(centre_dec_deg)), math.cos(math.radians(centre_dec_deg))
-    cos_separation = sin0 * np.sin(dec) + cos0 * np.cos(dec) * np.cos(ra)
-    cos_separation = np.where(cos_separation > 1e-6, cos_separation, np.nan)
-    east = np.cos(dec) * np.sin(ra) / cos_separation
-    north = (cos0 * np.sin(dec) - sin0 * np.cos(dec) * np.cos(ra)) / cos_separation
-    return np.asarray(np.degrees(np.column_stack((east, north))) * 3600.0)
+    ra, dec = np.radians([ra_deg, dec_deg], dtype=np.float64)
+    east, north, status = erfa.ufunc.tpxes(ra, dec, math.radians(centre_ra_deg), math.radians(centre_dec_deg))
+    points = np.degrees(np.column_stack((east, north))) * 3600.0
+    points[np.flatnonzero(status)] = np.nan
+    return points
 
 
 def unproject(

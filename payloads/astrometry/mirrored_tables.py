@@ -6,6 +6,7 @@ Such tables carry no flag, and none is needed: the pixel and sky positions of th
 from collections.abc import Mapping
 from typing import Any
 
+import erfa
 import numpy as np
 from numpy.typing import NDArray
 
@@ -45,7 +46,8 @@ def correct_positions(table: Mapping[str, Any], camera: Camera, detector: Detect
     is_valid = np.asarray(np.isfinite(rows).all(axis=0))
     if np.count_nonzero(is_valid) < 3:
         return table
-    left, singular_values, right = np.linalg.svd(_sky_directions(ra[is_valid], dec[is_valid]).T @ vectors[is_valid])
+    directions = erfa.s2c(np.radians(ra[is_valid]), np.radians(dec[is_valid]))
+    left, singular_values, right = np.linalg.svd(directions.T @ vectors[is_valid])
     rotation = left @ right
     # The map from the focal plane's (x, y, boresight) to the sky is a rotation for parity 1, and a reflection for -1.
     if (
@@ -71,9 +73,3 @@ def _pixel_directions(
     x_deg, y_deg = pixels_to_field_angle(camera, detector, x_px, y_px)
     angles = np.column_stack((np.radians(x_deg), np.radians(y_deg), np.ones(len(x_deg))))
     return np.asarray(angles / np.linalg.norm(angles, axis=1)[:, None])
-
-
-def _sky_directions(ra_deg: NDArray[np.float64], dec_deg: NDArray[np.float64]) -> NDArray[np.float64]:
-    """Return unit vectors of sky positions, shape (n, 3)."""
-    ra, dec = np.radians(ra_deg), np.radians(dec_deg)
-    return np.column_stack((np.cos(dec) * np.cos(ra), np.cos(dec) * np.sin(ra), np.sin(dec)))

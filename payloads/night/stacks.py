@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+import erfa
 import numpy as np
 
 from payloads.night.season import GradedExposure
@@ -132,9 +133,7 @@ def _number_fields(exposures: Sequence[GradedExposure]) -> dict[int, int]:
     for exposure in sorted(exposures, key=lambda exposure: not _is_sound_keeper(exposure)):
         if exposure.ra_deg is None or exposure.dec_deg is None:
             continue
-        ra = math.radians(exposure.ra_deg)
-        dec = math.radians(exposure.dec_deg)
-        direction = math.cos(dec) * math.cos(ra), math.cos(dec) * math.sin(ra), math.sin(dec)
+        direction = erfa.s2c(math.radians(exposure.ra_deg), math.radians(exposure.dec_deg))
 
         cosines = centres[:n_fields] @ direction
         if n_fields and cosines.max() >= math.cos(math.radians(exposure.pointing_tolerance_deg)):

@@ -3,6 +3,7 @@
 from datetime import UTC, datetime, timedelta
 from itertools import pairwise
 
+from rapid.definitions.exposure.ids import day_obs_to_datetime
 from rapid.definitions.exposure.sky_position import Site
 
 NAUTICAL_TWILIGHT_DEG = -12.0
@@ -49,7 +50,7 @@ def find_night_limits(
         UTC, to a second; None if the sun does not cross that altitude, or ``day_obs`` is not a date.
     """
     try:
-        noon = datetime.strptime(str(day_obs), "%Y%m%d").replace(hour=12, tzinfo=UTC)
+        noon = day_obs_to_datetime(day_obs, hour=12)
     except ValueError:
         return None
 

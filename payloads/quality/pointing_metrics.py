@@ -2,9 +2,9 @@
 
 import math
 
+import erfa
 import numpy as np
 
-from payloads.astrometry.catalogue import separation_deg
 from payloads.astrometry.matching import (
     AstrometricSolution,
     CoordinateArray,
@@ -26,13 +26,9 @@ def describe_discrepancy(solution: AstrometricSolution, frame: Frame) -> str | N
 
 def _offset_arcsec(header_pointing: Pointing, ra_deg: CoordinateArray, dec_deg: CoordinateArray) -> CoordinateArray:
     """Return the offset from the header's pointing to a position, east and north, valid for any distance."""
-    ra = math.radians(ra_deg[0] - header_pointing.ra_deg)
-    dec = math.radians(dec_deg[0])
-    dec0 = math.radians(header_pointing.dec_deg)
-    east = math.cos(dec) * math.sin(ra)
-    bearing = math.atan2(east, math.cos(dec0) * math.sin(dec) - math.sin(dec0) * math.cos(dec) * math.cos(ra))
-    distance_deg = float(separation_deg(header_pointing.ra_deg, header_pointing.dec_deg, ra_deg, dec_deg)[0])
-    return 3600.0 * distance_deg * np.array([math.sin(bearing), math.cos(bearing)])
+    ends = np.radians([header_pointing.ra_deg, header_pointing.dec_deg, ra_deg[0], dec_deg[0]])
+    bearing = erfa.pas(*ends)
+    return 3600.0 * math.degrees(erfa.seps(*ends)) * np.array([math.sin(bearing), math.cos(bearing)])
 
 
 def make_plate_solver_metrics(solution: AstrometricSolution, header_pointing: Pointing | None) -> dict[str, Metric]:

@@ -7,7 +7,6 @@ read from `zero_points.yaml` or from a site's own file of the same form.
 
 import math
 from dataclasses import dataclass
-from datetime import date
 from functools import lru_cache
 from pathlib import Path
 from typing import Annotated
@@ -18,6 +17,7 @@ from pydantic import Field
 
 from payloads.gaussian import MAD_TO_SIGMA
 from rapid.base.text.validation_errors import read_model
+from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, Day
 from rapid.documents import FrozenModel
 
@@ -52,7 +52,7 @@ class ReferenceValues(FrozenModel):
 
     def lookup(self, camera: str, band: str | None, day_obs: int) -> BandValues | None:
         """Return the values valid on an observing day; None if there are none."""
-        day = date(day_obs // 10000, day_obs // 100 % 100, day_obs % 100)
+        day = day_obs_to_date(day_obs)
         valid_entries = [
             entry
             for entry in self.entries

@@ -7,7 +7,8 @@ never raises a second one, and never reopens an acknowledged one.
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from payloads.trend.findings import Kind
-from payloads.trend.models import Alarm, AlarmState, day_obs_to_date
+from payloads.trend.models import Alarm, AlarmState
+from rapid.definitions.exposure.ids import day_obs_to_date
 
 MATCH_TOLERANCE_DAYS = 4.0
 """Changes of one amplifier, detector or camera within this many days count as the same change."""

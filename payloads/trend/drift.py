@@ -8,8 +8,9 @@ from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.trend.channels import Channels
-from payloads.trend.models import AmpDrift, DriftMap, SeriesArrays, day_obs_to_date
+from payloads.trend.models import AmpDrift, DriftMap, SeriesArrays
 from rapid.base.runtime.lazy_modules import lazy_module
+from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.definitions.metrics import find_unit
 
 if TYPE_CHECKING:

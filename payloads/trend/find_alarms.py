@@ -12,9 +12,10 @@ from numpy.typing import NDArray
 from payloads.trend.channels import Channels
 from payloads.trend.decompose import Scale
 from payloads.trend.findings import DetectedChange, Kind, cluster_findings, merge_cluster
-from payloads.trend.models import Alarm, AlarmState, Scope, SeriesArrays, SeriesKey, day_obs_of_ordinal, day_obs_to_date
+from payloads.trend.models import Alarm, AlarmState, Scope, SeriesArrays, SeriesKey, day_obs_of_ordinal
 from payloads.trend.policy import MetricPolicy
 from payloads.trend.search import MetricValues, search_for_changes
+from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.definitions.metrics import find_unit
 
 MIN_RAFT_DETECTORS = 3

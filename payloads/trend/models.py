@@ -10,23 +10,13 @@ from numpy.typing import NDArray
 from pydantic import BaseModel, Field
 
 from payloads.trend.findings import Kind
+from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.definitions.exposure.times import date_to_day_obs
 from rapid.documents import FrozenModel, NoExtraFieldsModel
 from rapid.errors import NotFoundError
 
 FIRST_DAY, LAST_DAY = 19900101, 99991231
 """The range of valid observing days."""
-
-
-def day_obs_to_date(day_obs: int) -> date:
-    """Return an observing day as a date.
-
-    Examples
-    --------
-    >>> day_obs_to_date(20261120)
-    datetime.date(2026, 11, 20)
-    """
-    return date(day_obs // 10_000, day_obs // 100 % 100, day_obs % 100)
 
 
 def day_obs_of_ordinal(ordinal: float) -> int:

@@ -8,10 +8,11 @@ import numpy as np
 
 from payloads.figures import encode_figure
 from payloads.trend.findings import Kind
-from payloads.trend.models import DriftMap, SeriesHistory, TrendEvents, day_obs_to_date
+from payloads.trend.models import DriftMap, SeriesHistory, TrendEvents
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.geometry import corners_mm, extent_mm
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.errors import ConfigurationError
 
 if TYPE_CHECKING:

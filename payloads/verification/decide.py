@@ -33,6 +33,7 @@ from payloads.verification.models import (
     worst_outcome,
 )
 from payloads.verification.thresholds import Threshold, Thresholds, to_date
+from rapid.base.text.name_lists import join_first
 from rapid.definitions.camera.geometry import corners_mm
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
@@ -235,8 +236,7 @@ def verify_detector(
 
 def format_failures(failures: Sequence[str]) -> str:
     """Return the first failures, and the number of the others."""
-    omitted_suffix = f" and {len(failures) - MAX_FAILURES_LISTED} more" if len(failures) > MAX_FAILURES_LISTED else ""
-    return ", ".join(failures[:MAX_FAILURES_LISTED]) + omitted_suffix
+    return join_first(failures, MAX_FAILURES_LISTED)
 
 
 def verification_metrics(verification: Verification) -> dict[str, Metric]:

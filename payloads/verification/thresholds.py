@@ -9,7 +9,7 @@ import hashlib
 import json
 import math
 from collections.abc import Iterable
-from datetime import date, datetime
+from datetime import date
 from pathlib import Path
 from typing import Annotated, Any
 
@@ -24,6 +24,7 @@ from rapid.definitions.calib_kinds import CALIB_KINDS
 from rapid.definitions.camera.models import Amp, Camera, Detector
 from rapid.definitions.camera.store import list_cameras, load_camera
 from rapid.definitions.exposure.identifier_parsing import find_detectors, matches_detector_name
+from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, CameraName, Day
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError, RapidError
@@ -316,14 +317,6 @@ def _matches_any_camera(entry: Threshold) -> bool:
     return False
 
 
-def to_date(day_obs: int | None, begin: datetime | None = None) -> date:
-    """Return the observing day as a date.
-
-    Examples
-    --------
-    >>> to_date(20261120).isoformat()
-    '2026-11-20'
-    """
-    if day_obs:
-        return date(day_obs // 10_000 % 10_000, day_obs // 100 % 100, day_obs % 100)
-    return begin.date() if begin else date(1990, 1, 1)
+def to_date(day_obs: int | None) -> date:
+    """Return the date whose thresholds apply to an observing day; the earliest if that is unknown."""
+    return day_obs_to_date(day_obs) if day_obs else date(1990, 1, 1)

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from rapid.base.text.name_lists import join_first
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.base.text.site_files import read_word_list
@@ -308,6 +309,6 @@ def _format_missing(report: "MissingResultsReport") -> str:
             f"  {exposure.exposure_id}  {exposure.image_type or '?':10} {exposure.pipeline or '-':12} {exposure.n_missing} of {pluralize(exposure.n_expected, 'detector')}"
         )
         for reason, names in exposure.reasons.items():
-            detector_list = " ".join(names[:6]) + (f" and {len(names) - 6} more" if len(names) > 6 else "")
+            detector_list = join_first(names, 6, separator=" ")
             lines.append(f"      {detector_list}: {reason}")
     return "\n".join(lines)

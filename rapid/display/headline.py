@@ -25,6 +25,7 @@ from payloads.verdict.verdict import (
     capitalise,
     describe_unchecked,
 )
+from rapid.base.text.name_lists import join_first
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
@@ -126,18 +127,6 @@ def list_ccds_not_read_out(camera: Camera, control_settings: Mapping[str, Any], 
     )
 
 
-def join_names(names: Sequence[str]) -> str:
-    """Join the first few names with commas, and count the rest.
-
-    Examples
-    --------
-    >>> join_names(["R22_S11", "R22_S12"]), join_names([str(n) for n in range(9)])
-    ('R22_S11, R22_S12', '0, 1, 2, 3, 4, 5 and 3 more')
-    """
-    more = f" and {len(names) - MAX_NAMES_SHOWN} more" if len(names) > MAX_NAMES_SHOWN else ""
-    return ", ".join(names[:MAX_NAMES_SHOWN]) + more
-
-
 _STATE_PHRASES = {
     DetectorState.FAILED: ("failed", "failed"),
     DetectorState.QUARANTINED: ("has a file that cannot be read", "have files that cannot be read"),
@@ -167,7 +156,7 @@ def describe_missing_detectors(
     sentences = []
     if names_not_read_out:
         sentences.append(
-            f"{pluralize(len(names_not_read_out), 'CCD')} {'was' if len(names_not_read_out) == 1 else 'were'} not read out: {join_names(names_not_read_out)}."
+            f"{pluralize(len(names_not_read_out), 'CCD')} {'was' if len(names_not_read_out) == 1 else 'were'} not read out: {join_first(names_not_read_out, MAX_NAMES_SHOWN)}."
         )
     detectors_by_phrase: dict[tuple[str, str], list[tuple[str, str | None]]] = defaultdict(list)
     for name, state, reason in missing_detectors:
@@ -177,7 +166,7 @@ def describe_missing_detectors(
     for (singular, plural), detectors in detectors_by_phrase.items():
         reasons = {reason for _, reason in detectors}
         suffix = f" ({reason})" if len(reasons) == 1 and (reason := reasons.pop()) else ""
-        names = join_names([name for name, _ in detectors])
+        names = join_first((name for name, _ in detectors), MAX_NAMES_SHOWN)
         sentences.append(
             f"{pluralize(len(detectors), 'CCD')} {singular if len(detectors) == 1 else plural}: {names}{suffix}."
         )

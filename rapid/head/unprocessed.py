@@ -3,9 +3,9 @@
 from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 
+from rapid.base.text.name_lists import join_first
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
-from rapid.board.requests.completion import format_names
 from rapid.definitions.calib_admission import COMPARED_KINDS
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -47,7 +47,7 @@ def describe_not_redone(results: ResultsStore, camera: str, days: Iterable[int])
     newest, *others = (str(summary.metadata.single_file_name or summary.exposure) for summary in newest_first)
     reason = next(iter(newest_first[0].not_redone.values()))
     sentence = f"The earlier results of {pluralize(len(kept), 'exposure')} are kept; {newest} {reason}"
-    return one_line(f"{sentence}. Nor could {format_names(others, limit=10)}" if others else sentence)
+    return one_line(f"{sentence}. Nor could {join_first(others, limit=10)}" if others else sentence)
 
 
 def _list_unbuilt_masters(results: ResultsStore, camera: Camera, summaries: list[ExposureSummary]) -> list[str]:

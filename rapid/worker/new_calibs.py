@@ -4,10 +4,9 @@ from collections.abc import Callable, Mapping, Set
 from dataclasses import replace
 from typing import Any
 
-import numpy as np
-
 from payloads.calib_packing import PackedCalib, pack_calib
 from payloads.isr.gains import list_applied_gains
+from payloads.measured import as_finite_float
 from payloads.plugin import EXCLUDED, CalibPlane, Frame
 from rapid.base.text.people import name_person
 from rapid.definitions.calib_admission import COMPARED_KINDS, Admission, Standing
@@ -146,10 +145,6 @@ def _make_table(frame: Frame, kind: str) -> dict[str, dict[str, float]]:
 def _collect_finite_amp_metrics(amps: dict[str, dict[str, Any]]) -> dict[str, dict[str, float]]:
     """Return the per-amp metrics that are finite numbers."""
     return {
-        amp: {
-            name: float(value)
-            for name, value in values.items()
-            if isinstance(value, int | float) and not isinstance(value, bool) and np.isfinite(value)
-        }
+        amp: {name: float(value) for name, value in values.items() if as_finite_float(value) is not None}
         for amp, values in amps.items()
     }

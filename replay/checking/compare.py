@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from payloads.verdict.formatting import format_names
+from rapid.base.text.name_lists import join_first
 from rapid.board.requests.models import PROMPT, RequestState
 from rapid.definitions.metrics import split_metric_name
 from rapid.errors import ConfigurationError
@@ -362,9 +363,7 @@ def _compare_verdict(
 
 
 def _format_numbers(ids: Iterable[int]) -> str:
-    numbers = sorted(ids)
-    text = ", ".join(str(number) for number in numbers[:12])
-    return (f"{text} and {len(numbers) - 12} more" if len(numbers) > 12 else text) or "none"
+    return join_first(sorted(ids), 12) or "none"
 
 
 def _compare_results(report: CheckReport, tolerances: Tolerances) -> None:

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from functools import cached_property
 from pathlib import Path
 
+from rapid.base.text.name_lists import join_first
 from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError
 from replay.recording.files import FILES_FOLDER, read_member
@@ -73,9 +74,7 @@ def _read_size(path: Path) -> int | None:
 
 
 def _make_error(missing: list[InputFile]) -> ConfigurationError:
-    names = ", ".join(file.name for file in missing[:MAX_NAMED_FILES])
-    if len(missing) > MAX_NAMED_FILES:
-        names += f" and {len(missing) - MAX_NAMED_FILES} more"
+    names = join_first((file.name for file in missing), MAX_NAMED_FILES)
     return ConfigurationError(
         "archive", f"name a folder with {pluralize(len(missing), 'missing or changed file')} of the recording: {names}"
     )

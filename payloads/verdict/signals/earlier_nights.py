@@ -2,7 +2,7 @@
 
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from datetime import UTC, datetime
+from datetime import datetime
 from itertools import product
 
 import numpy as np
@@ -12,6 +12,7 @@ from payloads.verdict.baselines import N_RECENT_NIGHTS, BaselineQuantity, NightB
 from payloads.verdict.estimators import find_quantile
 from payloads.verdict.features.models import Units
 from payloads.verdict.signals.usual import MIN_ESTABLISHED_NIGHTS
+from rapid.definitions.exposure.ids import day_obs_to_datetime
 
 N_THROUGHPUT_NIGHTS = 4
 """Number of recent nights among which the clearest sets the throughput. With more, a slow decline would look like cloud."""
@@ -39,7 +40,7 @@ def find_throughput_decline(nights: Sequence[NightBaselines]) -> tuple[float, da
     decline_mag = float(runs[-1].min() - medians.min())
 
     best_day_obs = list(levels)[medians.argmin() + N_DRIFT_NIGHTS // 2]
-    return decline_mag, datetime.strptime(str(best_day_obs), "%Y%m%d").replace(tzinfo=UTC)
+    return decline_mag, day_obs_to_datetime(best_day_obs)
 
 
 def list_later_values(nights: Sequence[NightBaselines]) -> Iterator[object]:

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from rapid.base.runtime.progress import Stage
+from rapid.base.text.name_lists import join_first
 from rapid.board.health.reports import ROLLOUT, Check, ProcessReport
 from rapid.errors import Store
 
@@ -117,7 +118,6 @@ def _list_differences(report: ProcessReport, head: ProcessReport, reports: Seque
 
 
 def _describe_difference(report: ProcessReport, names: Sequence[str], others: str) -> Oddity:
-    more = f" and {len(names) - 2} more" * (len(names) > 2)
-    reason = f"it differs from {others} in its {' and '.join(names[:2])}{more}"
+    reason = f"it differs from {others} in its {join_first(names, 2, separator=' and ')}"
     started = report.checks.get(Stage.START)
     return Oddity(report, DEFINITIONS, reason, started.first_s if started else 0.0)

@@ -9,6 +9,7 @@ from enum import StrEnum
 
 from pydantic import Field
 
+from rapid.base.text.name_lists import join_first
 from rapid.base.text.plurals import pluralize
 from rapid.documents import FrozenModel
 
@@ -50,24 +51,17 @@ class MissingInputs(FrozenModel):
         if self.n_exposures is None:
             parts.append("exposures (their number is unknown)")
         elif self.n_exposures:
-            names_text = format_names(self.exposures) if self.exposures else ""
+            names_text = join_first(self.exposures, MAX_NAMES_SHOWN) if self.exposures else ""
             if self.indices:
-                names_text = f"CURINDEX {format_names(self.indices)}"
+                names_text = f"CURINDEX {join_first(self.indices, MAX_NAMES_SHOWN)}"
             parts.append(pluralize(self.n_exposures, "exposure") + (f" ({names_text})" if names_text else ""))
         parts += [
-            f"{pluralize(len(names), 'raw')} of {exposure_id} ({format_names(names)})"
+            f"{pluralize(len(names), 'raw')} of {exposure_id} ({join_first(names, MAX_NAMES_SHOWN)})"
             for exposure_id, names in list(self.raws.items())[:3]
         ]
         if len(self.raws) > 3:
             parts.append(f"raws of {pluralize(len(self.raws) - 3, 'more exposure')}")
         return ", ".join(parts)
-
-
-def format_names(names: Iterable[object], *, limit: int = MAX_NAMES_SHOWN) -> str:
-    """Return the first names of a list, and the number of the others."""
-    texts = [str(name) for name in names]
-    more_suffix = f" and {len(texts) - limit} more" if len(texts) > limit else ""
-    return ", ".join(texts[:limit]) + more_suffix
 
 
 def missing_indices(indices: Iterable[int | None], size: int) -> tuple[int, ...]:

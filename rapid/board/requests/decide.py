@@ -10,7 +10,7 @@ from datetime import date, timedelta
 from rapid.board.requests.completion import missing_indices
 from rapid.board.requests.models import RequestState
 from rapid.board.requests.selection import GroupExposures, NextExposures, Selection
-from rapid.definitions.exposure.ids import chronological_key, exposure_id_to_day_obs
+from rapid.definitions.exposure.ids import chronological_key, day_obs_to_date, exposure_id_to_day_obs
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.exposure.purpose import Series, find_series
 
@@ -190,7 +190,7 @@ def has_newer_exposure_arrived(exposure_id: int, *, newest: int | None) -> bool:
 
 def _to_date(day_obs: int) -> date | None:
     try:
-        return date(day_obs // 10_000, day_obs // 100 % 100, day_obs % 100)
+        return day_obs_to_date(day_obs)
     except ValueError:
         return None
 

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from rapid.base.text.name_lists import join_first
 from rapid.base.text.tables import format_table
 from rapid.cli.options import AsJson, read_day
 from rapid.cli.output import print_note, print_result
@@ -158,8 +159,7 @@ def _format_steering(title: str, comparison: "SteeringComparison") -> list[str]:
 
 
 def _format_numbers(seq_nums: list[int]) -> str:
-    more = f" and {len(seq_nums) - MAX_LISTED} more" if len(seq_nums) > MAX_LISTED else ""
-    return (", ".join(map(str, seq_nums[:MAX_LISTED])) or "none") + more
+    return join_first(seq_nums, MAX_LISTED) or "none"
 
 
 def _format_delays(delays: "Delays | None", if_unknown: str) -> str:

@@ -5,6 +5,8 @@ offset*), so that they differ from those of real exposures. An id divided by `N_
 night, and no other module does arithmetic on ids.
 """
 
+from datetime import UTC, date, datetime
+
 N_SEQ_NUMS = 100_000
 """Number of possible sequence numbers in a night."""
 
@@ -94,6 +96,22 @@ def chronological_key(exposure_id: int) -> int:
     True
     """
     return exposure_id % (_MILLENNIUM * N_SEQ_NUMS)
+
+
+def day_obs_to_date(day_obs: int) -> date:
+    """Return an observing day as a date; raises `ValueError` if it is none.
+
+    Examples
+    --------
+    >>> day_obs_to_date(20261120)
+    datetime.date(2026, 11, 20)
+    """
+    return date(day_obs // 10_000, day_obs // 100 % 100, day_obs % 100)
+
+
+def day_obs_to_datetime(day_obs: int, *, hour: int = 0) -> datetime:
+    """Return an hour of an observing day's date, in UTC; raises `ValueError` if it is no date."""
+    return datetime.strptime(str(day_obs), "%Y%m%d").replace(hour=hour, tzinfo=UTC)
 
 
 def has_plausible_date(exposure_id: int) -> bool:

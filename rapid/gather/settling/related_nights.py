@@ -4,6 +4,7 @@ import math
 from collections.abc import Collection, Sequence
 from typing import Any
 
+import erfa
 import numpy as np
 from numpy.typing import NDArray
 
@@ -78,5 +79,4 @@ def _has_coordinates(row: Any) -> bool:
 
 
 def _to_direction(row: Any) -> NDArray[np.float64]:
-    ra, dec = math.radians(row.ra_deg), math.radians(row.dec_deg)
-    return np.array([math.cos(dec) * math.cos(ra), math.cos(dec) * math.sin(ra), math.sin(dec)])
+    return np.asarray(erfa.s2c(math.radians(row.ra_deg), math.radians(row.dec_deg)))

@@ -12,12 +12,12 @@ from functools import partial
 
 import structlog
 
+from rapid.base.text.name_lists import join_first
 from rapid.base.text.plurals import pluralize
 from rapid.board.campaign.plan import CampaignExposure, choose_exposures, read_metadata
 from rapid.board.requests.answers import RequestAnswer
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.campaigns import MAX_REPORTED, CampaignAnswer
-from rapid.board.requests.completion import format_names
 from rapid.board.requests.models import Progress, RequestFault, RequestPriority, RequestRecord, RequestState
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.pipeline.store import reads_guider_files
@@ -162,7 +162,7 @@ class CampaignRequestHandler(RequestHandler):
             detectors_without_raws &= self._detectors
         # With ``holes``, the campaign only fills in missing results.
         if detectors_without_raws and not self._selection.holes:
-            names = format_names(map(self._detector_name, sorted(detectors_without_raws)), limit=6)
+            names = join_first(map(self._detector_name, sorted(detectors_without_raws)), limit=6)
             self._tally.add_failure(candidate.exposure_id, "", f"raws are gone: {names}", len(detectors_without_raws))
         if exposure is None:
             if not candidate.detectors_without_raw:

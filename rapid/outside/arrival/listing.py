@@ -8,7 +8,7 @@ import os
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
-from datetime import UTC, datetime, timedelta
+from datetime import timedelta
 from functools import lru_cache
 from pathlib import Path
 from typing import NamedTuple
@@ -16,7 +16,7 @@ from typing import NamedTuple
 from rapid.base.text.locations import split_locations
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.formats import parse_name
-from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
+from rapid.definitions.exposure.ids import day_obs_to_date, exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import RawName
 from rapid.errors import NotFoundError, RawError, StoreError
@@ -251,7 +251,7 @@ def _folder_days(day_obs: int) -> frozenset[str]:
     ['20261129', '20261130', '20261201']
     """
     try:
-        day = datetime.strptime(str(day_obs), "%Y%m%d").replace(tzinfo=UTC)
+        day = day_obs_to_date(day_obs)
     except ValueError:
         return frozenset({str(day_obs)})
     return frozenset(f"{day + timedelta(days=n):%Y%m%d}" for n in (-1, 0, 1))

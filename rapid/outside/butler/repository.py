@@ -19,6 +19,7 @@ import structlog
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.header_words import filter_to_band
+from rapid.definitions.exposure.ids import day_obs_to_datetime
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import ConfigurationError, StoreError
 from rapid.outside.butler import records
@@ -373,7 +374,7 @@ def _first_line(error: Exception) -> str:
 
 def day_span(day_obs: int) -> Any:
     """Return the ``Timespan`` of an observing day: 24 hours from 12:00 TAI on that date."""
-    begin = datetime.strptime(str(day_obs), "%Y%m%d").replace(tzinfo=UTC) + timedelta(hours=12)
+    begin = day_obs_to_datetime(day_obs, hour=12)
     return _make_tai_timespan(begin, begin + timedelta(days=1))
 
 

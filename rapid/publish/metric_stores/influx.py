@@ -17,6 +17,7 @@ import urllib3
 from pydantic import Field, SecretStr, model_validator
 
 from rapid.base.http.http_client import HttpClient, HttpResponse
+from rapid.definitions.exposure.ids import day_obs_to_datetime
 from rapid.documents import FrozenModel
 from rapid.errors import StoreError
 from rapid.publish.metric_stores.models import MetricDocument, SendResult
@@ -147,7 +148,7 @@ class InfluxSink:
                 )
             return
         tags = " AND ".join(f"\"{name}\" = '{_escape_for_query(getattr(document, name))}'" for name in BATCH_TAGS)
-        noon = datetime.strptime(str(document.day_obs), "%Y%m%d").replace(hour=12, tzinfo=UTC)
+        noon = day_obs_to_datetime(document.day_obs, hour=12)
         night_condition = f"time >= {_nanoseconds(noon - ONE_DAY)} AND time < {_nanoseconds(noon + 2 * ONE_DAY)}"
         where = f"{tags} AND exposure = {document.exposure} AND {night_condition}"
         # A deletion must give the points' timestamp. The old points may have a different one than the new, so look it up.

@@ -12,7 +12,8 @@ night reports). Keys that these would misread are refused here before an upload:
 """
 
 import re
-from datetime import date
+
+from rapid.definitions.exposure.ids import day_obs_to_date
 
 WHOLE_NIGHT_SEQ = "final"
 """Used instead of a sequence number for products of a whole night."""
@@ -38,7 +39,7 @@ def format_day_obs(day_obs: int) -> str:
     ValueError
         Raised if it is not a date.
     """
-    return date(day_obs // 10_000, day_obs // 100 % 100, day_obs % 100).isoformat()
+    return day_obs_to_date(day_obs).isoformat()
 
 
 def _require_match(pattern: re.Pattern[str], text: str, description: str) -> str:

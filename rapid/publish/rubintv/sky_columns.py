@@ -5,15 +5,14 @@ from collections.abc import Mapping
 from datetime import timedelta
 from typing import Any
 
+import erfa
+
 from payloads.focus.observatory_frame import physical_rotator_deg
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.sky_position import Site
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import leap_seconds
 from rapid.publish.pointing_offsets import COLUMN_BY_OFFSET
-
-OBLIQUITY_DEG = 23.43928
-"""Obliquity of the ecliptic at J2000."""
 
 SKY_SOURCES = frozenset(
     {"sidereal_time_h", "hour_angle_h", "ecliptic_longitude_deg", "ecliptic_latitude_deg", "rotator_deg"}
@@ -37,12 +36,9 @@ def compute_sky_values(info: Mapping[str, Any], camera: Camera) -> dict[str, flo
         if ra_deg is not None:
             values["hour_angle_h"] = ((sidereal_deg - ra_deg + 180.0) % 360.0 - 180.0) / 15.0
     if ra_deg is not None and dec_deg is not None:
-        ra, dec, obliquity = map(math.radians, (ra_deg, dec_deg, OBLIQUITY_DEG))
-        x, y_equatorial, z_equatorial = math.cos(dec) * math.cos(ra), math.cos(dec) * math.sin(ra), math.sin(dec)
-        y = y_equatorial * math.cos(obliquity) + z_equatorial * math.sin(obliquity)
-        z = z_equatorial * math.cos(obliquity) - y_equatorial * math.sin(obliquity)
-        values["ecliptic_longitude_deg"] = math.degrees(math.atan2(y, x)) % 360.0
-        values["ecliptic_latitude_deg"] = math.degrees(math.atan2(z, math.hypot(x, y)))
+        longitude, latitude = erfa.eqec06(erfa.DJ00, 0.0, math.radians(ra_deg), math.radians(dec_deg))
+        values["ecliptic_longitude_deg"] = math.degrees(longitude)
+        values["ecliptic_latitude_deg"] = math.degrees(latitude)
     rotator_deg = physical_rotator_deg(info, camera) if camera.has_hexapod else metadata.rotator_position_deg
     if rotator_deg is not None:
         values["rotator_deg"] = rotator_deg

@@ -14,6 +14,7 @@ import sqlalchemy as sa
 from rapid.base.text.json_text import replace_non_finite
 from rapid.base.text.stored_records import dump_record, read_record
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import day_obs_to_datetime
 from rapid.errors import BadRequestError, NotFoundError
 from rapid.stores.alerts.models import Alert, AlertCondition, Resolution, Severity
 from rapid.stores.alerts.silences import SilenceStore, with_silence
@@ -61,7 +62,7 @@ _IS_OPEN = _ALERT.over_at.is_(None)
 
 def start_of_observing_day(camera: Camera, day_obs: int) -> datetime:
     """Return the start of a camera's observing day, UTC."""
-    return datetime.strptime(str(day_obs), "%Y%m%d").replace(tzinfo=UTC) + camera.night_turn
+    return day_obs_to_datetime(day_obs) + camera.night_turn
 
 
 class AlertStore(SqlStore):

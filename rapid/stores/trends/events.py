@@ -5,17 +5,10 @@ from datetime import date, datetime, timedelta
 
 import sqlalchemy as sa
 
-from payloads.trend.models import (
-    FIRST_DAY,
-    LAST_DAY,
-    CalibBoundary,
-    ExclusionEvent,
-    SeriesHistory,
-    TrendEvents,
-    day_obs_to_date,
-)
+from payloads.trend.models import FIRST_DAY, LAST_DAY, CalibBoundary, ExclusionEvent, SeriesHistory, TrendEvents
 from rapid.base.text.stored_records import read_record
 from rapid.definitions.calib_kinds import CALIB_KINDS, calib_kind
+from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.definitions.exposure.times import day_obs_at
 from rapid.stores.results.models import CalibRecord
 from rapid.stores.results.schema import calib, exclusion, exposure_exclusion

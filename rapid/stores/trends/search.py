@@ -14,16 +14,9 @@ from numpy.typing import NDArray
 
 from payloads.trend.channels import Channels
 from payloads.trend.find_alarms import find_alarms, mask_excluded_values
-from payloads.trend.models import (
-    Alarm,
-    SeriesArrays,
-    SeriesKey,
-    day_obs_of_ordinal,
-    day_obs_to_date,
-    days_before,
-    utc_now,
-)
+from payloads.trend.models import Alarm, SeriesArrays, SeriesKey, day_obs_of_ordinal, days_before, utc_now
 from payloads.trend.policy import site_policy
+from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.stores.results.schema import exclusion, exposure_exclusion
 from rapid.stores.results.sql import to_naive_utc
 from rapid.stores.trends.alarms import AlarmStore

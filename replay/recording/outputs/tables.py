@@ -4,10 +4,10 @@ import re
 import zlib
 from collections.abc import Iterator, Mapping
 from dataclasses import fields
-from datetime import UTC, datetime
 from typing import Any
 
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
+from rapid.definitions.exposure.ids import day_obs_to_datetime
 from rapid.stores.results.models import DetectorStatus, ExposureSummary, GatherReason, Scalar
 from replay.recording.models import OutputTable
 from replay.recording.outcome import round_for_recording
@@ -34,7 +34,7 @@ def remove_timing(summary: ExposureSummary) -> ExposureSummary:
             "token": 0,
             "reason": GatherReason.COMPLETE,
             "timings": {},
-            "gathered_at": datetime.strptime(str(summary.day_obs), "%Y%m%d").replace(tzinfo=UTC),
+            "gathered_at": day_obs_to_datetime(summary.day_obs),
         }
     )
 

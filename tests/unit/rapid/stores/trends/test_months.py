@@ -7,8 +7,9 @@ import numpy as np
 import pytest
 
 from payloads.trend.findings import Kind
-from payloads.trend.models import AlarmState, Scope, day_obs_of_ordinal, day_obs_to_date
+from payloads.trend.models import AlarmState, Scope, day_obs_of_ordinal
 from rapid.definitions.camera.store import load_camera
+from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.stores.results.store import open_results
 from rapid.stores.trends.alarms import AcknowledgedAlreadyError, AlarmError
 from rapid.stores.trends.search import TrendSearch
