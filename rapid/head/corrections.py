@@ -66,7 +66,7 @@ class Corrections:
             raw = original.select_by_uri(earlier.uri)
             if raw.info.exposure_id != exposure.exposure_id:
                 continue  # It has been corrected itself.
-            if relation.outdates_results:
+            if relation is not RawRelation.DUPLICATE:
                 self._watch(earlier, exposure, raw_key)
             fingerprint_text = original.make_version(earlier.uri).fingerprint_text
             self._exposures.add(raw, content=replace(earlier, fingerprint_text=fingerprint_text))
@@ -77,17 +77,18 @@ class Corrections:
         """Withdraw any other exposure that had the raws of this one, unless it is ``busy`` with new arrivals."""
         if has_rubin_headers(self._camera):
             return  # Its ids do not follow from the start, and its simulators reuse pixels.
-        raw_key, version = next(iter(exposure.unrecorded_versions.items()), (None, None))
-        fingerprint = version and version.fingerprint
+        raw_key = min(exposure.unrecorded_versions, default=None)
+        fingerprint = raw_key and exposure.unrecorded_versions[raw_key].fingerprint
         if not (raw_key and fingerprint and record.pixel_digest) or fingerprint.is_blank:
             return
 
         own_files = {split_uri(stored.uri)[0] for stored in record.contents.values()}
-        twins = await asyncio.to_thread(self._records.list_twins, exposure.exposure_id, record.pixel_digest)
+        digests = {record.pixel_digest, *fingerprint.digests}
+        twins = await asyncio.to_thread(self._records.list_twins, exposure.exposure_id, digests)
         for twin_id, twin in twins.items():
             versions = [restore_version(stored, "") for stored in twin.contents.values()]
             others = [earlier for earlier in versions if split_uri(earlier.uri)[0] not in own_files]
-            remaining = await asyncio.to_thread(self._find_remaining, others)
+            remaining = await asyncio.to_thread(next, filter(self._is_there, others), None)
             if remaining or twin_id in busy:
                 self._watch(remaining or versions[0], exposure, raw_key)
             else:
@@ -98,14 +99,11 @@ class Corrections:
         while True:
             start_s = time.monotonic()
             for earlier in list(self._copies):
-                is_gone = not await asyncio.to_thread(self._find_remaining, [earlier])
-                if is_gone and (copy := self._copies.pop(earlier, None)):
-                    await self._submit(copy, arrivals)
+                is_gone = not await asyncio.to_thread(self._is_there, earlier)
+                copy = self._copies.pop(earlier, None) if is_gone else None
+                if copy and copy.content and await asyncio.to_thread(self._is_there, copy.content):
+                    await arrivals.pending.put(copy)
             await asyncio.sleep(max(MIN_INTERVAL_S, (time.monotonic() - start_s) / MAX_BUSY_FRACTION))
-
-    async def _submit(self, copy: HeaderCorrected, arrivals: ArrivalQueue) -> None:
-        if copy.content and await asyncio.to_thread(self._find_remaining, [copy.content]):  # Both may be archived.
-            await arrivals.pending.put(copy)
 
     def _watch(self, earlier: RawVersion, exposure: ArrivingExposure, raw_key: RawKey) -> None:
         if raw := exposure.raws.get(raw_key):
@@ -124,17 +122,15 @@ class Corrections:
             return None
         return header if compare_raws(header.make_version(earlier.uri), earlier).has_same_pixels else None
 
-    def _find_remaining(self, versions: list[RawVersion]) -> RawVersion | None:
-        """Return the first of some raws that is not known to have left its file, or to have another start in it."""
-        for earlier in versions:
-            try:
-                header = self._find(earlier) if earlier.uri else None
-            except (RawError, StoreError):
-                return earlier
-            relation = header and compare_raws(header.make_version(earlier.uri), earlier)
-            if not earlier.uri or relation not in {None, RawRelation.REDATED}:
-                return earlier
-        return None
+    def _is_there(self, earlier: RawVersion) -> bool:
+        """Return whether a raw is not known to have left its file, or to have another start in it."""
+        if not earlier.uri:
+            return True
+        try:
+            header = self._find(earlier)
+        except (RawError, StoreError):
+            return True
+        return header is not None and compare_raws(header.make_version(earlier.uri), earlier) is not RawRelation.REDATED
 
     async def _withdraw(self, exposure_id: int, record: EnqueuedRaws, *, successor: int) -> None:
         summaries = await asyncio.to_thread(self._results.summary_versions, self._camera.name, exposure_id)

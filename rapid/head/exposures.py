@@ -267,10 +267,10 @@ class EnqueuedRawsStore:
             await asyncio.to_thread(self.put, exposure.exposure_id, update)
         exposure.enqueued_record = update.record
 
-    def list_twins(self, exposure_id: int, pixel_digest: str) -> dict[int, EnqueuedRaws]:
+    def list_twins(self, exposure_id: int, digests: Collection[str]) -> dict[int, EnqueuedRaws]:
         """Return the records of the other exposures with the pixels of one, by id. Blocks on the database."""
         store, name = self._raw_contents_store, self._camera.name
-        twins = set(store.find_by_pixels(name, pixel_digest)) - {exposure_id}
+        twins = set(store.find_by_pixels(name, digests)) - {exposure_id}
         return {twin: store.get_with_uris(name, twin) for twin in twins} if len(twins) <= MAX_TWINS else {}
 
     def put(self, exposure_id: int, update: RawUpdate, *, successor: int | None = None) -> None:

@@ -2,9 +2,10 @@
 
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
-from datetime import datetime, timedelta
+from datetime import datetime
 
 from rapid.definitions.exposure.detector_files import split_uri
+from rapid.definitions.exposure.starts import is_same_start
 from rapid.outside.arrival.fingerprint import hash_uri
 from rapid.outside.arrival.models import RawVersion
 from rapid.outside.arrival.raw_relation import RawRelation, compare_raws, restore_version
@@ -13,9 +14,6 @@ from rapid.stores.results.raw_contents import EnqueuedRaws, StoredRawVersion
 
 RawKey = tuple[int, bool]
 """Identifies a raw within its exposure: the detector, and whether the raw is a guider file."""
-
-MIN_RETAKE_INTERVAL = timedelta(seconds=1)
-"""Minimum time between the starts of two takes. Other pixels with the same start are those of a file that was mended."""
 
 
 @dataclass
@@ -47,7 +45,8 @@ class RawUpdate:
 
         if relation.outdates_results:
             self.relations[raw_key] = relation
-        is_retake = relation is RawRelation.REPLACEMENT and stored and not _is_same_take(stored.start, start)
+        # Other pixels with the same start are those of a file that was mended.
+        is_retake = relation is RawRelation.REPLACEMENT and stored and not is_same_start(stored.start, start)
         if is_retake:
             self.retaken_detectors.add(raw_key[0])
         if relation.outdates_results and self.record.is_current(key):
@@ -90,7 +89,3 @@ class RawUpdate:
 
     def _change(self, **fields: object) -> None:
         self.record = replace(self.record, changes=self.record.changes.model_copy(update=fields))
-
-
-def _is_same_take(old_start: datetime | None, new_start: datetime | None) -> bool:
-    return old_start is not None and new_start is not None and abs(new_start - old_start) < MIN_RETAKE_INTERVAL

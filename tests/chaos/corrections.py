@@ -23,6 +23,7 @@ from rapid.stores.results.store import open_results
 from tests.chaos.histories import CAMERA, HOT_PIXELS_ADU, SETTINGS, SHAPE, make_pixels
 from tests.compatibility.installation import open_installation
 from tests.support.fork_server import ForkedProcess, run_rapid
+from tests.support.s3 import S3Server
 from tests.support.waiting import wait_until
 
 SERIES = {
@@ -36,13 +37,17 @@ SERIES = {
 """The number of exposures and the true header of each series. The last one is saturated, so its images are identical."""
 
 LATE_DARKS = ("dark1", "dark2", "dark4")
+MANNERS = ("edit", "move", "copy", "pack")
 MISTAKES_OF_DARKS = ({"EXPTIME": 20.0}, {"IMAGETYP": "BIAS"})
 
 
 class CorrectionNight:
-    """The whole system with an ordinary camera, and an observer who sorts and corrects its files."""
+    """The whole system with an ordinary camera, and an observer who sorts and corrects its files.
 
-    def __init__(self, folder: Path, *, seed: int, source: Path | None = None) -> None:
+    With ``s3``, the system watches a bucket to which the folder is mirrored.
+    """
+
+    def __init__(self, folder: Path, *, seed: int, source: Path | None = None, s3: S3Server | None = None) -> None:
         self.system = open_installation(folder, CAMERA)
         self.system.environment |= SETTINGS
         self.system.source = source
@@ -52,6 +57,9 @@ class CorrectionNight:
         self._dark_mistake = MISTAKES_OF_DARKS[seed % len(MISTAKES_OF_DARKS)]
         self._headers: dict[str, dict] = {}
         self._paths: dict[str, Path] = {}
+        self._manners = [*MANNERS[seed % len(MANNERS) :], *MANNERS]
+        self._s3, self._objects = s3, {}
+        self._watched = s3.make_bucket("raws") if s3 else str(self._raws)
 
     def play(self) -> None:
         """Correct some mistakes while the system runs, and the others while it is off."""
@@ -67,6 +75,7 @@ class CorrectionNight:
             for event in events[:-1]:
                 print("history  ", event.__name__.strip("_"), flush=True)
                 event()
+                self._mirror()
                 self._compare_with_judge()
         events[-1]()
         with self._running():
@@ -103,11 +112,23 @@ class CorrectionNight:
 
     @contextlib.contextmanager
     def _running(self) -> Iterator[None]:
+        self._mirror()
         with (
-            self.system.running("--redis", "", popen=ForkedProcess) as self._url,
+            self.system.running("--redis", "", "--raws", self._watched, popen=ForkedProcess) as self._url,
             contextlib.closing(open_results(str(self._folder / "data/results.sqlite"))) as self._results,
         ):
             yield
+
+    def _mirror(self) -> None:
+        if self._s3 is None:
+            return
+        files = {str(path.relative_to(self._raws)): path.read_bytes() for path in self._raws.rglob("*.fits*")}
+        client = self._s3.client()
+        for key, content in sorted(files.items() - self._objects.items()):
+            client.put_object(Bucket="raws", Key=key, Body=content)
+        for key in self._objects.keys() - files.keys():
+            client.delete_object(Bucket="raws", Key=key)
+        self._objects = files
 
     def _run(self, *arguments: str) -> str:
         outcome = run_rapid(*arguments, env=self.system.environment)
@@ -153,11 +174,14 @@ class CorrectionNight:
 
     # The events
 
-    def _correct(self, *names: str) -> None:
+    def _correct(self, manner: str, *names: str) -> None:
         """Give some files their true headers: in place, after a move, or in copies whose originals are then deleted."""
-        manner = self._rng.choice(["edit", "move", "copy"])
         originals = [self._paths[name] for name in names]
         for name, path in zip(names, originals, strict=True):
+            if manner == "pack" and path.parent == self._raws:
+                self._paths[name] = path.with_suffix(".fits.fz")
+                fits.CompImageHDU(fits.getdata(path), fits.Header(self._headers[name])).writeto(self._paths[name])
+                continue
             if manner != "edit" and path.parent == self._raws:
                 self._paths[name] = self._raws / "sorted" / f"renamed_{path.name}"
                 self._paths[name].parent.mkdir(exist_ok=True)
@@ -168,16 +192,16 @@ class CorrectionNight:
             path.unlink(missing_ok=True)
 
     def _correct_flats(self) -> None:
-        self._correct("flat0", "flat1", "flat2")
+        self._correct(self._manners[0], "flat0", "flat1", "flat2")
 
     def _correct_darks(self) -> None:
-        self._correct(*(name for name in self._paths if name.startswith("dark")))
+        self._correct(self._manners[1], *(name for name in self._paths if name.startswith("dark")))
 
     def _correct_lights(self) -> None:
-        self._correct("ha2", "ha3", "white0", "white1")
+        self._correct(self._manners[2], "ha2", "ha3", "white0", "white1")
 
     def _correct_starts(self) -> None:
-        self._correct("l0", "l1")
+        self._correct(self._manners[3], "l0", "l1")
 
     def _deliver_late_darks(self) -> None:
         for name in LATE_DARKS:
@@ -225,7 +249,9 @@ class CorrectionNight:
         worthy = {Path(row["file"]) for row in self._judged if row["grade"] in {"good", "usable"} and _is_sky(row)}
         overridden = {self._paths["l0"], self._paths["l1"]}
         assert overridden <= worthy
-        assert set(map(Path, self._run("night", "keep", "all").split())) == worthy - overridden
+        keepers = self._run("night", "keep", "all").split()
+        assert {Path(uri.partition("?")[0]).name for uri in keepers} == {path.name for path in worthy - overridden}
+        assert self._s3 or set(map(Path, keepers)) == worthy - overridden
         assert not any("Retaken" in entry.text for entry in NightLog(self._results.engine).entries(CAMERA))
 
 

@@ -57,8 +57,8 @@ class LateCalibReprocessor:
         self._first_night_to_check: int | None = None
         self._unchecked_batches: set[BatchKey] = set()
         self._active_batches: set[BatchKey] = set()
-        self._tried_calib_ids: LruCache[BatchKey, tuple[str, ...]] = LruCache(10_000)
-        """The late calibs for which each batch was rerun. A pipeline that never applies them is thus rerun only once."""
+        self._tried_calib_ids: LruCache[BatchKey, tuple[set[str], set[str]]] = LruCache(10_000)
+        """The late and the applied calibs at each batch's last rerun. A pipeline that ignores calibs is rerun only once."""
 
     @property
     def has_more_work(self) -> bool:
@@ -119,13 +119,14 @@ class LateCalibReprocessor:
         """Queue the detectors of a batch that lack a calib."""
         stored_batch = await self._batches.load_stored(key)
         late_calibs_by_detector = await asyncio.to_thread(self._find_late_calibs, key, stored_batch)
-        late_ids = tuple(calib for calibs in late_calibs_by_detector.values() for calib in calibs)
-        if not late_calibs_by_detector or self._tried_calib_ids.get(key) == late_ids:
+        late_ids = {calib for calibs in late_calibs_by_detector.values() for calib in calibs}
+        applied_ids = {calib for result in stored_batch.results.values() for calib in result.provenance.calibs.values()}
+        if not late_ids or self._tried_calib_ids.get(key) == (late_ids, applied_ids):
             return
         raws = {detector: stored_batch.results[detector].provenance.raw for detector in late_calibs_by_detector}
         if not await self._batches.repeat(key, raws, self._pipelines):
             return  # The summary that is to come triggers another check.
-        self._tried_calib_ids[key] = late_ids
+        self._tried_calib_ids[key] = late_ids, applied_ids
         self._active_batches.add(key)
         log.info(
             "reprocessing an image, because its calibs have changed",

@@ -6,7 +6,7 @@ and the results store recognise a raw that is enqueued a second time.
 
 import hashlib
 import time
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 
 import structlog
@@ -41,33 +41,6 @@ MAX_URI_LENGTH = 2000
 """Maximum length of a URI that is shown and stored. A path may have 4096 characters."""
 
 
-@dataclass(frozen=True, slots=True)
-class RawIdentity:
-    """The exposure and detector to which a raw belongs, and whether it is a guider file instead of an image."""
-
-    camera: str
-    exposure_id: int
-    detector: int
-    is_guider: bool = False
-
-
-class Deduplicator:
-    """Classifies raws by comparing them with the most recent ones."""
-
-    def __init__(self, remembered: int = MAX_REMEMBERED_RAWS) -> None:
-        self._last_version: LruCache[RawIdentity, RawVersion] = LruCache(remembered)
-
-    def classify(self, identity: RawIdentity, version: RawVersion) -> tuple[RawRelation, RawVersion | None]:
-        """Record a raw. Return its relation to the previous raw with the same identity, and that previous raw."""
-        previous = self._last_version.get(identity)
-        novelty = compare_raws(version, previous)
-        # Keep the record of the first raw when a copy arrives, unless the first raw is the compressed form of the copy.
-        if previous is not None and novelty in IGNORED_RELATIONS and not is_compressed_copy(previous, version):
-            version = previous
-        self._last_version[identity] = version
-        return novelty, previous
-
-
 def parse_sidecar_name(uri: str) -> RawName | None:
     """Parse the name of a sidecar: the ``_expectedSensors.json`` file that lists the detectors of an exposure."""
     return parse_raw_name(uri.removesuffix("_expectedSensors.json") + ".fits")
@@ -76,79 +49,75 @@ def parse_sidecar_name(uri: str) -> RawName | None:
 class ArrivalFilter:
     """Turns inspected files into arrival messages, drops raws that were already reported, and quarantines copies."""
 
-    def __init__(self) -> None:
-        self._deduplicator = Deduplicator()
+    def __init__(self, remembered: int = MAX_REMEMBERED_RAWS) -> None:
+        self._last_versions: LruCache[tuple[str, int, int, bool], RawVersion] = LruCache(remembered)
 
     def admit_all(self, header: RawHeader, version: RawVersion) -> list[Arrival]:
         """Return the arrival messages for a file: one for each new raw in it, and one for each raw to quarantine."""
         arrivals: list[Arrival] = []
         for raw in header.parts or (header,):
             current = replace(version, uri=raw.uri if header.parts else version.uri)
-            arrival, novelty, previous = self._admit(raw, current)
-            if arrival is not None:
-                arrivals.append(arrival)
-            if previous is None or _name_file(current) == _name_file(previous):
+            novelty, previous = self.classify(raw.info, current)
+            dropped_raw, kept_raw = current, previous
+            if novelty not in IGNORED_RELATIONS:
+                arrivals.append(_make_arrival(raw, current, previous if novelty is RawRelation.REPLACEMENT else None))
+                dropped_raw, kept_raw = previous or current, current
+            if kept_raw is None or _name_file(dropped_raw) == _name_file(kept_raw):
                 continue
-            dropped_raw, kept_raw = (current, previous) if arrival is None else (previous, current)
             if novelty in {RawRelation.PROCESSED_COPY, RawRelation.ORIGINAL}:
-                arrivals.append(
-                    make_quarantine(dropped_raw.uri, _describe_copy(dropped_raw, kept_raw), dropped_raw.size_bytes)
-                )
+                arrivals.append(_quarantine_copy(dropped_raw, kept_raw))
             elif novelty in {RawRelation.REPLACEMENT, RawRelation.SUPERSEDED} and _has_guessed_id(raw):
                 arrivals.append(_quarantine_collision(dropped_raw, kept_raw, raw.info))
         return arrivals
 
     def admit(self, header: RawHeader, version: RawVersion) -> RawArrived | None:
         """Return the arrival message for a raw; None if it is a duplicate or a processed copy of an earlier raw."""
-        return self._admit(header, version)[0]
+        arrivals = self.admit_all(replace(header, parts=()), version)
+        return next((arrival for arrival in arrivals if isinstance(arrival, RawArrived)), None)
 
-    def _admit(
-        self, header: RawHeader, version: RawVersion
-    ) -> tuple[RawArrived | None, RawRelation, RawVersion | None]:
-        """Return the result of `admit`, the relation to the previous raw with the same identity, and that previous raw."""
-        info = header.info
-        novelty, previous = self._deduplicator.classify(
-            RawIdentity(info.camera, info.exposure_id, info.detector, info.is_guider), version
-        )
-        if novelty in IGNORED_RELATIONS:
-            log.debug("duplicate raw is ignored", uri=version.uri, first=previous.uri if previous else None)
-            return None, novelty, previous
-        replaced_uri = previous.uri if previous and novelty is RawRelation.REPLACEMENT else None
-        if replaced_uri is not None:
-            log.warning(
-                "raw replaces an earlier one",
-                uri=version.uri,
-                replaces=replaced_uri,
-                exposure_id=info.exposure_id,
-                detector=info.detector,
-            )
-        arrival = RawArrived(
-            uri=version.uri,
-            camera=info.camera,
-            exposure_id=info.exposure_id,
-            detector=info.detector,
-            is_guider=info.is_guider,
-            name=parse_name(version.uri),
-            size_bytes=version.size_bytes,
-            replaces=replaced_uri,
-            arrived_at=datetime.now(UTC),
-            arrived_monotonic_s=time.monotonic(),
-            header=header,
-            content=version,
-        )
-        return arrival, novelty, previous
+    def classify(self, info: ExposureInfo, version: RawVersion) -> tuple[RawRelation, RawVersion | None]:
+        """Record a raw. Return its relation to the previous raw of its exposure and detector, and that raw."""
+        identity = (info.camera, info.exposure_id, info.detector, info.is_guider)
+        previous = self._last_versions.get(identity)
+        novelty = compare_raws(version, previous)
+        # Keep the record of the first raw when a copy arrives, unless the first raw is the compressed form of the copy.
+        if previous is not None and novelty in IGNORED_RELATIONS and not is_compressed_copy(previous, version):
+            log.debug("duplicate raw is ignored", uri=version.uri, first=previous.uri)
+            version = previous
+        self._last_versions[identity] = version
+        return novelty, previous
+
+
+def _make_arrival(header: RawHeader, version: RawVersion, replaced: RawVersion | None) -> RawArrived:
+    info = header.info
+    if replaced is not None:
+        facts = {"exposure_id": info.exposure_id, "detector": info.detector}
+        log.warning("raw replaces an earlier one", uri=version.uri, replaces=replaced.uri, **facts)
+    return RawArrived(
+        uri=version.uri,
+        camera=info.camera,
+        exposure_id=info.exposure_id,
+        detector=info.detector,
+        is_guider=info.is_guider,
+        name=parse_name(version.uri),
+        size_bytes=version.size_bytes,
+        replaces=replaced.uri if replaced else None,
+        arrived_at=datetime.now(UTC),
+        arrived_monotonic_s=time.monotonic(),
+        header=header,
+        content=version,
+    )
 
 
 def _name_file(raw: RawVersion) -> str:
     return uncompressed_uri(split_uri(raw.uri)[0])
 
 
-def _describe_copy(copy: RawVersion, raw: RawVersion) -> ProcessedCopyError:
-    """Return the reason why a copy is quarantined."""
+def _quarantine_copy(copy: RawVersion, raw: RawVersion) -> RawQuarantined:
     name = format_uri(split_uri(raw.uri)[0])
     if copy.fingerprint and raw.fingerprint and copy.fingerprint.is_smaller_copy_of(raw.fingerprint):
-        return SmallerCopyError(f"it is a binned or cropped copy of {name}")
-    return ProcessedCopyError(f"it is a processed copy of {name}")
+        return make_quarantine(copy.uri, SmallerCopyError(f"it is a binned or cropped copy of {name}"), copy.size_bytes)
+    return make_quarantine(copy.uri, ProcessedCopyError(f"it is a processed copy of {name}"), copy.size_bytes)
 
 
 def _has_guessed_id(raw: RawHeader) -> bool:

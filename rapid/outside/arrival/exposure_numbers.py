@@ -10,7 +10,6 @@ A master, or a raw without a start time, gets the same treatment, starting from 
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from datetime import datetime
 from functools import partial
 from pathlib import Path
 
@@ -20,6 +19,7 @@ from rapid.definitions.exposure.detector_files import numbered_uri, split_uri, s
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.identity import has_guessed_counter, has_id_from_time, with_seq_num
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, exposure_id_to_seq_num
+from rapid.definitions.exposure.starts import is_same_start, match_start
 from rapid.errors import SharedBeginError
 from rapid.outside.arrival.decide import FileKind
 from rapid.outside.arrival.fingerprint import Fingerprint
@@ -34,7 +34,6 @@ EnqueuedRawsReader = Callable[[int], Mapping[int, EnqueuedRaws]]
 
 N_CACHED_NIGHTS = 8
 """Number of nights that are cached in memory. Others are read from the results store again."""
-
 
 MIN_START_TOLERANCE_S = 5.0
 """Difference of the starts up to which files of different detectors are one exposure, if their counter has repeated [s]."""
@@ -117,52 +116,49 @@ class _NightNumbers:
     raws_by_seq_num: dict[int, dict[int | None, _NumberedRaw]] = field(default_factory=dict)
     """The raws of each exposure, by detector. There are none if an earlier release has stored no fingerprints."""
     raws_by_start: dict[str, dict[int, _NumberedRaw]] = field(default_factory=dict)
+    """By the second of the start, which has 19 characters."""
     raws_by_pixels: dict[str, dict[int, _NumberedRaw]] = field(default_factory=dict)
 
     def add(self, numbered: _NumberedRaw, detector: int | None) -> None:
         seq_num, fingerprint = numbered.seq_num, numbered.fingerprint
         self.raws_by_seq_num.setdefault(seq_num, {})[detector] = numbered
         if fingerprint.begin:
-            self.raws_by_start.setdefault(fingerprint.start_second, {}).setdefault(seq_num, numbered)
-        self.raws_by_pixels.setdefault(fingerprint.pixel_digest, {})[seq_num] = numbered
+            self.raws_by_start.setdefault(fingerprint.begin[:19], {}).setdefault(seq_num, numbered)
+        for digest in fingerprint.digests:
+            self.raws_by_pixels.setdefault(digest, {})[seq_num] = numbered
 
     def find(self, raw: GuessedRaw) -> int | None:
         """Return the number of a raw's exposure; None if it needs an unused one."""
         fingerprint, holders = raw.fingerprint, self.raws_by_seq_num.get(raw.own_seq_num)
         is_unknown = holders == {} and fingerprint.begin
-        fits_counter = not holders or any(one.fingerprint.has_start_of(fingerprint) for one in holders.values())
+        starts = [holder.fingerprint.start for holder in (holders or {}).values()]
+        fits_counter = not starts or any(is_same_start(start, fingerprint.start) for start in starts)
         if is_unknown or (raw.is_counted and fits_counter):
             return raw.own_seq_num
 
-        twins = self.raws_by_pixels.get(fingerprint.pixel_digest, {}).values()
+        twins = [twin for digest in fingerprint.digests for twin in self.raws_by_pixels.get(digest, {}).values()]
         for twin in sorted(twins, key=lambda twin: twin.fingerprint.begin != fingerprint.begin):
             if twin.has_become(raw):
                 return twin.seq_num
         if raw.detector is not None:
             return self._find_in_mosaic(raw)
 
-        of_second = self.raws_by_start.get(fingerprint.start_second, {}).values()
+        of_second = self.raws_by_start.get(fingerprint.begin[:19], {}).values()
         best = max(of_second, key=lambda other: other.rate(raw), default=None)
         return best.seq_num if best and best.rate(raw) else None
 
     def _find_in_mosaic(self, raw: GuessedRaw) -> int | None:
         """Return the exposure with the nearest start, unless it has another raw of this detector."""
-        start, gaps_s = datetime.fromisoformat(raw.fingerprint.begin), {}
+        start, starts = raw.fingerprint.start, {}
         for seq_num, raws in self.raws_by_seq_num.items():
             other = raws.get(raw.detector) or next(iter(raws.values()), None)
-            if (
-                other
-                and other.fingerprint.begin
-                and (raw.detector not in raws or other.fingerprint.has_start_of(raw.fingerprint))
-            ):
-                gaps_s[seq_num] = abs(datetime.fromisoformat(other.fingerprint.begin) - start).total_seconds()
-
-        tolerance_s = max(MIN_START_TOLERANCE_S, raw.exposure_time_s / 2)
-        return min((number for number in gaps_s if gaps_s[number] <= tolerance_s), key=gaps_s.__getitem__, default=None)
+            if other and (raw.detector not in raws or is_same_start(other.fingerprint.start, start)):
+                starts[seq_num] = other.fingerprint.start
+        return match_start(start, starts, max(MIN_START_TOLERANCE_S, raw.exposure_time_s / 2))
 
     def find_unused(self, raw: GuessedRaw) -> int | None:
         """Return an unused number. After a counter has restarted, that follows those of all earlier exposures."""
-        earlier = (raws for second, raws in self.raws_by_start.items() if second < raw.fingerprint.start_second)
+        earlier = (raws for second, raws in self.raws_by_start.items() if second < raw.fingerprint.begin[:19])
         first = max([raw.own_seq_num, *(seq_num for raws in earlier if raw.is_counted for seq_num in raws)])
         candidates = (number % N_SEQ_NUMS for number in range(first, first + N_SEQ_NUMS))
         return next((number for number in candidates if number not in self.raws_by_seq_num), None)

@@ -4,11 +4,12 @@ import math
 import zlib
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime
 from hashlib import blake2b
 
-from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.fits_header import Hdu
 from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.starts import is_same_start
 
 N_PIXEL_SAMPLES = 16
 SAMPLE_BYTES = 8 * 1024
@@ -16,6 +17,8 @@ SAMPLE_BYTES = 8 * 1024
 
 MAX_BLANK_BITS = 1.0
 """Information in each pixel up to which an image has no noise [bit]. Noise of half a count has more."""
+
+BLANK = "blank"
 
 _RESULT_AFFECTING_FIELDS = {
     "image_type", "physical_filter", "exposure_time_s", "object_name", "program", "begin", "readout_mode", "requirements",
@@ -43,8 +46,8 @@ class Fingerprint:
         the raws that they processed.
     n_pixels
         Number of pixels in the file's images; 0 if it is unknown.
-    is_blank
-        Whether the image has no noise, as when it is saturated or empty. Other exposures can then have the same pixels.
+    unpacked_digest
+        The ``pixel_digest`` that the raw had before ``fpack``, if that is known; `BLANK` for an image without noise.
     """
 
     pixel_digest: str
@@ -53,7 +56,7 @@ class Fingerprint:
     header_digest: str
     end_bytes_digest: str = field(default="", compare=False)
     n_pixels: int = field(default=0, compare=False)
-    is_blank: bool = field(default=False, compare=False)
+    unpacked_digest: str = field(default="", compare=False)
 
     @classmethod
     def from_samples(
@@ -64,19 +67,21 @@ class Fingerprint:
         *,
         end_bytes: bytes,
         images: Sequence[Hdu],
+        unpacked_samples: Sequence[bytes],
     ) -> "Fingerprint":
         """Return the fingerprint of a raw."""
         n_pixels = sum(math.prod(image.axis_lengths) for image in images)
         bits_per_pixel = 8 * sum(image.data_length for image in images) / max(n_pixels, 1)
         information = (bits_per_pixel * len(zlib.compress(sample)) / max(len(sample), 1) for sample in samples)
+        is_blank = bool(images) and all(bits < MAX_BLANK_BITS for bits in information)
         return cls(
-            blake2b(b"".join(samples), digest_size=12).hexdigest(),
+            _hash_samples(samples),
             n_processing_indications,
             info.begin.isoformat() if info.begin else "",
             blake2b(info.model_dump_json(include=_RESULT_AFFECTING_FIELDS).encode(), digest_size=4).hexdigest(),
             hash_end_bytes(end_bytes),
             n_pixels,
-            is_blank=bool(images) and all(bits < MAX_BLANK_BITS for bits in information),
+            BLANK if is_blank else _hash_samples(unpacked_samples),
         )
 
     @classmethod
@@ -85,27 +90,32 @@ class Fingerprint:
         parts = text.split("|")
         if len(parts) not in {4, 5, 6, 7}:
             return None
-        pixels, n_indications, begin, header, end_bytes, n_pixels, blank = [*parts, "", "", ""][:7]
-        return cls(pixels, int(n_indications), begin, header, end_bytes, int(n_pixels or 0), is_blank=bool(blank))
+        pixels, n_indications, begin, header, end_bytes, n_pixels, unpacked = [*parts, "", "", ""][:7]
+        return cls(pixels, int(n_indications), begin, header, end_bytes, int(n_pixels or 0), unpacked)
 
     @property
-    def start_second(self) -> str:
-        """The start without its fraction of a second."""
-        return self.begin.partition(".")[0]
+    def start(self) -> datetime | None:
+        """The start of the exposure."""
+        return datetime.fromisoformat(self.begin) if self.begin else None
 
-    def has_start_of(self, other: "Fingerprint") -> bool:
-        """Return whether two raws start in the same second. Some programs cut or round the fraction in a copy."""
-        return self.start_second == other.start_second != ""
+    @property
+    def is_blank(self) -> bool:
+        """Whether the image has no noise, as when it is saturated. Other exposures can then have the same pixels."""
+        return self.unpacked_digest == BLANK
+
+    @property
+    def digests(self) -> set[str]:
+        """The digests of the pixels. Two raws that share one have the same image."""
+        return {self.pixel_digest, self.unpacked_digest} - {"", BLANK}
 
     def is_smaller_copy_of(self, other: "Fingerprint") -> bool:
         """Return whether this is a binned or cropped copy: same start time, equally processed, but with fewer pixels."""
         is_equally_processed = self.n_processing_indications == other.n_processing_indications
-        return self.has_start_of(other) and is_equally_processed and 0 < self.n_pixels < other.n_pixels
+        return is_same_start(self.start, other.start) and is_equally_processed and 0 < self.n_pixels < other.n_pixels
 
     def to_text(self) -> str:
         """Return the fingerprint as it is stored."""
-        *values, is_blank = vars(self).values()
-        return "|".join(map(str, values)) + ("|blank" if is_blank else "")
+        return "|".join(map(str, vars(self).values())).removesuffix("|")
 
 
 def is_same_content(fingerprint_text: str, other_text: str) -> bool:
@@ -145,6 +155,10 @@ def has_unwritten_pixels(samples: Sequence[bytes], image: Hdu) -> bool:
     return all(are_zero[-2:])
 
 
+def _hash_samples(samples: Sequence[bytes]) -> str:
+    return blake2b(b"".join(samples), digest_size=12).hexdigest() if samples else ""
+
+
 def hash_end_bytes(end_bytes: bytes) -> str:
     """Return the digest of a file's first and last bytes."""
     return blake2b(end_bytes, digest_size=16).hexdigest()
@@ -153,8 +167,3 @@ def hash_end_bytes(end_bytes: bytes) -> str:
 def hash_uri(uri: str) -> str:
     """Return the short digest under which the URI of an enqueued raw is stored."""
     return blake2b(uri.encode(errors="surrogateescape"), digest_size=4).hexdigest()
-
-
-def is_digest_of(uri_digest: str, uri: str) -> bool:
-    """Return whether a stored digest is that of a raw's file. Earlier releases included the fragments of its URI."""
-    return uri_digest in {hash_uri(split_uri(uri)[0]), hash_uri(uri)}

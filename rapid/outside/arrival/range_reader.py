@@ -34,6 +34,7 @@ from rapid.errors import (
 )
 from rapid.outside.arrival.fingerprint import Fingerprint, has_unwritten_pixels, sample_pixels
 from rapid.outside.arrival.models import RawHeader
+from rapid.outside.arrival.packed_images import sample_unpacked_pixels
 from rapid.outside.arrival.segment_count import check_segments, count_segments
 from rapid.outside.arrival.undated_files import find_night_in_path
 from rapid.stores.products.s3 import S3_ERRORS
@@ -221,6 +222,8 @@ def _read_header(
     end_bytes = data[:END_BYTES] + data[-END_BYTES:]
     # For formats other than FITS the position of the pixels is unknown, so sample the file's first and last bytes.
     samples = sample_pixels(data.__getitem__, metadata.images) or [end_bytes]
+    images = () if has_rubin_headers(raw_camera) else metadata.images
+    is_unwritten = bool(images) and has_unwritten_pixels(samples, images[-1])
     return replace(
         raw,
         fingerprint=Fingerprint.from_samples(
@@ -229,10 +232,9 @@ def _read_header(
             count_processing_indications(metadata.header, uri),
             end_bytes=end_bytes,
             images=metadata.images,
+            unpacked_samples=[] if is_unwritten else sample_unpacked_pixels(data, images),
         ),
-        has_unwritten_pixels=bool(metadata.images)
-        and not has_rubin_headers(raw_camera)
-        and has_unwritten_pixels(samples, metadata.images[-1]),
+        has_unwritten_pixels=is_unwritten,
     )
 
 

@@ -21,6 +21,7 @@ from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.detector_files import extract_file_name, split_uri
 from rapid.definitions.exposure.formats import parse_name
 from rapid.definitions.exposure.models import ExposureInfo
+from rapid.definitions.exposure.starts import is_same_start
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.errors import NotFoundError, RawError, RefusedError
@@ -100,7 +101,7 @@ class _FolderIndex:
     def __init__(self, folder: Path, camera: Camera) -> None:
         self._by_name: dict[str, dict[str, int]] = {}
         self._by_size: dict[int, dict[str, int]] = {}
-        self._read_ends = cache(_read_ends)
+        self._has_ends = cache(_has_ends)
         for file in NewestFirstFileIterator(str(folder), lambda _folder, _name: False):
             if classify_file(file, camera) is FileKind.RAW and (signature := read_stat_signature(file)):
                 self._by_name.setdefault(_plain_name(file), {})[file] = signature.modified_ns
@@ -116,8 +117,7 @@ class _FolderIndex:
             times_ns = self._by_size.get(version.size_bytes, {})
             later = [file for file, time_ns in times_ns.items() if time_ns >= modified_ns - TIME_RESOLUTION_NS]
             nearest = heapq.nsmallest(MAX_RENAMED_CANDIDATES, later, key=times_ns.__getitem__)
-            digests = ((file, self._read_ends(file, version.size_bytes)) for file in nearest)
-            yield from (file for file, digest in digests if is_same_content(digest, version.fingerprint))
+            yield from (file for file in nearest if self._has_ends(file, version))
 
 
 class RawLocator:
@@ -181,7 +181,7 @@ class RawLocator:
         for result in results:
             key, is_guider = find_raw_key(result), reads_guider_files(result.pipeline)
             version = record.contents.get(key)
-            if version and version.start and version.start != result.begin:
+            if version and version.start and not is_same_start(version.start, result.begin):
                 version = None  # The record is that of another take.
             raws[key] = KnownRaw(result.exposure, result.detector, is_guider, result.provenance.raw, version, result)
         return list(raws.values())
@@ -261,7 +261,7 @@ class RawLocator:
         is_untouched = file == raw.file and finished_at and status.st_ctime < as_utc(finished_at).timestamp()
         state = (status.st_size, str(status.st_mtime_ns))
         is_unchanged = raw.version and state == (raw.version.size_bytes, raw.version.version_tag)
-        if raw.version and is_unchanged and (is_untouched or _has_same_ends(file, raw.version)):
+        if raw.version and is_unchanged and (is_untouched or _has_ends(file, raw.version)):
             return True
 
         version = (status.st_ino, status.st_ctime_ns)
@@ -292,10 +292,10 @@ class RawLocator:
             return True
         if raw.result is None:
             return self.assign_id(header).exposure_id == raw.exposure
-        if header.info.begin != raw.result.begin:
-            return False
+        if not is_same_start(header.info.begin, raw.result.begin):
+            return False if header.info.begin or raw.result.begin else None
         is_compressed = _plain_name(file) == _plain_name(raw.file) and Path(file).name != extract_file_name(raw.file)
-        return True if raw.result.begin and is_compressed else None
+        return is_compressed or None
 
     def _read_header_of_version(self, file: str, _version: object) -> RawHeader | None:
         """Return the header of a raw; None if it is not one. The version is a cache key, so that a new file is read."""
@@ -341,16 +341,13 @@ def list_folders(raws: str) -> list[Path]:
     return [url_to_path(location).absolute() for location in locations if not location.startswith("butler:")]
 
 
-def _has_same_ends(file: str, version: StoredRawVersion) -> bool:
+def _has_ends(file: str, version: StoredRawVersion) -> bool:
     """Return whether a file's first and last bytes, and thus its header, are those of a version of a raw."""
-    return is_same_content(_read_ends(file, version.size_bytes), version.fingerprint)
-
-
-def _read_ends(file: str, size_bytes: int) -> str:
     with contextlib.suppress(OSError):
         status = Path(file).stat()
-        return _hash_ends(file, size_bytes, (status.st_ino, status.st_ctime_ns))
-    return ""
+        digest = _hash_ends(file, version.size_bytes, (status.st_ino, status.st_ctime_ns))
+        return is_same_content(digest, version.fingerprint)
+    return False
 
 
 @lru_cache(maxsize=4 * MAX_RENAMED_CANDIDATES)

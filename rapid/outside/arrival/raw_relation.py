@@ -3,8 +3,9 @@
 from enum import StrEnum
 
 from rapid.definitions.exposure.detector_files import extract_file_name, split_uri
+from rapid.definitions.exposure.starts import is_same_start
 from rapid.outside.arrival.compressed_copies import compressed_uris, uncompressed_uri
-from rapid.outside.arrival.fingerprint import Fingerprint, is_digest_of, is_same_content
+from rapid.outside.arrival.fingerprint import Fingerprint, hash_uri, is_same_content
 from rapid.outside.arrival.models import RawVersion
 from rapid.stores.results.raw_contents import StoredRawVersion
 
@@ -16,7 +17,7 @@ class RawRelation(StrEnum):
     DUPLICATE = "duplicate"
     """The same image, which may have been copied, moved or compressed."""
     TOUCHED = "touched"
-    """The same image in the same file, which was written again, for example with an astrometric solution."""
+    """The same image in a file that was written again, for example with an astrometric solution."""
     HEADER_UPDATE = "header_update"
     """The same image in any file, with other header values on which the results depend."""
     REDATED = "redated"
@@ -70,7 +71,9 @@ def compare_raws(current: RawVersion, previous: RawVersion | None) -> RawRelatio
 def restore_version(stored: StoredRawVersion, similar_uri: str, *, default_uri: str = "") -> RawVersion:
     """Return a recorded raw. If only a digest of its URI is stored, that is compared with the forms of a similar one."""
     plain = uncompressed_uri(similar_uri)
-    candidates = (uri for uri in (similar_uri, plain, *compressed_uris(plain)) if is_digest_of(stored.uri_digest, uri))
+    forms = (similar_uri, plain, *compressed_uris(plain))
+    # Earlier releases included the fragments of the URI in its digest.
+    candidates = (uri for uri in forms if stored.uri_digest in {hash_uri(split_uri(uri)[0]), hash_uri(uri)})
     uri = stored.uri or next(candidates, default_uri)
     return RawVersion(uri, stored.size_bytes, stored.version_tag, stored.fingerprint)
 
@@ -82,14 +85,15 @@ def is_same_file(current: RawVersion, previous: RawVersion) -> bool:
 
 def _compare_fingerprints(new: Fingerprint, old: Fingerprint, *, is_same_uri: bool) -> RawRelation | None:
     """Classify a raw as a copy or a header update. Return None if two different fingerprints do not decide it."""
-    if new.pixel_digest == old.pixel_digest:
+    has_same_start = is_same_start(new.start, old.start) or not (new.begin or old.begin)
+    if new.digests & old.digests:
+        has_same_ends = new.end_bytes_digest == old.end_bytes_digest
         if new.header_digest == old.header_digest:
-            return RawRelation.DUPLICATE
-        # The same bytes give another start after the camera's time zone is corrected.
-        if new.has_start_of(old) or not (new.begin or old.begin) or new.end_bytes_digest == old.end_bytes_digest:
+            return RawRelation.DUPLICATE if has_same_ends else RawRelation.TOUCHED
+        if has_same_start or has_same_ends:  # The same bytes give another start after the time zone is corrected.
             return RawRelation.HEADER_UPDATE
         return None if new.is_blank or old.is_blank else RawRelation.REDATED
-    if is_same_uri and (new.begin or old.begin) and not new.has_start_of(old):
+    if is_same_uri and not has_same_start:
         return None
 
     if new.is_smaller_copy_of(old) or new.n_processing_indications > old.n_processing_indications:
@@ -111,16 +115,12 @@ def is_compressed_copy(compressed: RawVersion, plain: RawVersion) -> bool:
         if is_smaller or copy.n_processing_indications != original.n_processing_indications:
             return False
         if original.begin:
-            return copy.has_start_of(original)
+            return is_same_start(copy.start, original.start)
     is_beside = uncompressed_uri(compressed.uri) == plain.uri
     return is_beside and not _is_older(compressed.mtime_or_etag, plain.mtime_or_etag)
 
 
 def _is_older(mtime_or_etag: str, other_mtime_or_etag: str) -> bool:
     # Each is a modification time in nanoseconds (19 digits) or an ETag (32 characters or more). ETags have no order.
-    return (
-        max(len(mtime_or_etag), len(other_mtime_or_etag)) < 30
-        and mtime_or_etag.isdecimal()
-        and other_mtime_or_etag.isdecimal()
-        and int(mtime_or_etag) < int(other_mtime_or_etag)
-    )
+    are_times = all(tag.isdecimal() and len(tag) < 30 for tag in (mtime_or_etag, other_mtime_or_etag))
+    return are_times and int(mtime_or_etag) < int(other_mtime_or_etag)

@@ -4,12 +4,14 @@ Each change gets the next *revision*, and a result has the revision of the raw f
 earlier one is due again, and is refused if it comes late.
 """
 
+import math
 from datetime import datetime
 
 import sqlalchemy as sa
 from pydantic import Field
 
 from rapid.base.text.stored_records import read_record
+from rapid.definitions.exposure.starts import match_start
 from rapid.definitions.pipeline.store import reads_guider_files
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import DetectorResult
@@ -44,10 +46,7 @@ class RawChanges(FrozenModel):
 
     def belongs_to_current_take(self, start: datetime | None) -> bool:
         """Return whether a raw's start is no nearer to that of an earlier take. Each detector may have its own."""
-        if start is None or not self.take_starts:
-            return True
-        distances = [abs(start - take_start) for take_start in self.take_starts]
-        return distances[-1] == min(distances)
+        return match_start(start, dict(enumerate(self.take_starts)), math.inf) in {None, len(self.take_starts) - 1}
 
 
 def format_raw_key(raw_key: tuple[int, bool]) -> str:

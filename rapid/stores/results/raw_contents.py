@@ -65,17 +65,26 @@ class EnqueuedRaws:
     def pixel_digest(self) -> str | None:
         """The digest of the first raw's pixels, by which the exposure is found after a correction has changed its id."""
         fingerprint = self.contents[min(self.contents)].fingerprint if self.contents else ""
-        return fingerprint.partition("|")[0] if "|" in fingerprint else None
+        fingerprint, unpacked_digest = _split_fingerprint(fingerprint)
+        return (unpacked_digest or fingerprint.partition("|")[0]) if "|" in fingerprint else None
 
     def is_current(self, key: str) -> bool:
         """Return whether a raw is not known to be of an earlier take."""
         return key not in self.contents or self.changes.belongs_to_current_take(self.contents[key].start)
 
 
+def _split_fingerprint(text: str) -> tuple[str, str]:
+    """Return the six parts of a fingerprint that version 0.8.0 can read, and the seventh."""
+    parts = text.split("|")
+    return "|".join(parts[:6]), "".join(parts[6:])
+
+
 def _row_to_raws(row: Any) -> EnqueuedRaws:
     contents, starts, uris = {}, row.document.get("starts", {}), row.document.get("uris", {})
     for key, values in row.document["raws"].items():
         version = StoredRawVersion(*values)
+        if unpacked_digest := row.document.get("unpacked", {}).get(key):
+            version = replace(version, fingerprint=f"{version.fingerprint}|{unpacked_digest}")
         # Earlier releases have the start only as the third part of a fingerprint.
         start = starts.get(key) or "".join(version.fingerprint.split("|")[2:3])
         contents[key] = replace(version, start=datetime.fromisoformat(start) if start else None, uri=uris.get(key, ""))
@@ -84,9 +93,11 @@ def _row_to_raws(row: Any) -> EnqueuedRaws:
 
 def _make_document(raws: EnqueuedRaws) -> dict[str, Any]:
     versions = raws.contents.items()
+    parts = {key: _split_fingerprint(raw.fingerprint) for key, raw in versions}
     return {
         "pipelines": sorted(raws.pipelines),
-        "raws": {key: [raw.size_bytes, raw.version_tag, raw.fingerprint, raw.uri_digest] for key, raw in versions},
+        "raws": {key: [raw.size_bytes, raw.version_tag, parts[key][0], raw.uri_digest] for key, raw in versions},
+        "unpacked": {key: digest for key, (_, digest) in parts.items() if digest},
         "starts": {key: raw.start.isoformat() for key, raw in versions if raw.start and not raw.fingerprint},
         "uris": {key: raw.uri for key, raw in versions if raw.uri},
     }
@@ -124,9 +135,9 @@ class EnqueuedRawStore(SqlStore):
                     raws.contents[key] = replace(raws.contents[key], uri=uri)
         return raws
 
-    def find_by_pixels(self, camera: str, pixel_digest: str) -> list[int]:
-        """Return the exposures with a `EnqueuedRaws.pixel_digest`."""
-        rows = self._fetch(sa.select(_COLUMNS.camera, _COLUMNS.exposure).filter_by(pixel_digest=pixel_digest))
+    def find_by_pixels(self, camera: str, digests: Collection[str]) -> list[int]:
+        """Return the exposures with any of some values of `EnqueuedRaws.pixel_digest`."""
+        rows = self._fetch(sa.select(_COLUMNS.camera, _COLUMNS.exposure).where(_COLUMNS.pixel_digest.in_(digests)))
         return [row.exposure for row in rows if row.camera == camera]  # SQLite would choose the index of cameras.
 
     def list_changes(self, camera: str, day_obs: int) -> dict[int, RawChanges]:

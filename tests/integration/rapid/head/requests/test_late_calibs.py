@@ -6,7 +6,7 @@ import pytest
 
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.head.calibs.late_calibs import LateCalibReprocessor
-from rapid.stores.results.models import CalibState
+from rapid.stores.results.models import POLICY, CalibState
 from tests.integration.rapid.head.requests.conftest import DAY_OBS, exposure
 from tests.integration.rapid.head.requests.test_calib_requests import add
 
@@ -65,3 +65,20 @@ async def test_a_better_calib_is_applied_but_a_bad_one_is_left_to_a_redo(stage, 
     late.check_from(DAY_OBS)
     await late.advance()
     assert len(await stage.work()) == n_jobs
+
+
+async def test_an_image_is_repeated_again_if_its_late_calib_loses_its_series(stage, late):
+    await process(stage, 1)
+    calib = add(stage, "new")
+    late.check_from(DAY_OBS)
+    await late.advance()
+    assert len(await stage.work()) == 1
+
+    result = stage.results.results(exposure(1), detector=calib.detector)[0]
+    provenance = result.provenance.model_copy(update={"calibs": {"bias": "new"}})
+    stage.results.put_result(result.model_copy(update={"begin": BEGIN, "provenance": provenance}))
+    lost = calib.with_decision(CalibState.WITHDRAWN, "corrected").model_copy(update={"has_lost_series": True})
+    stage.results.change_calib(calib.camera, "new", lambda _present: lost, author=POLICY)
+    late.check_from(DAY_OBS)
+    await late.advance()
+    assert len(await stage.work()) == 1

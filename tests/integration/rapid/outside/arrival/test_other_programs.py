@@ -324,10 +324,8 @@ def test_ten_frames_a_second_get_ids_that_survive_a_restart(tmp_path, camera, ti
 
 @pytest.mark.parametrize("codec", [None, "zlib"])
 def test_an_xisf_file_gives_the_pixels_and_header_of_its_fits_twin(tmp_path, camera, codec):
-
     path = tmp_path / "light.xisf"
-    keywords = {key: [{"value": repr(value), "comment": ""}] for key, value in HEADER.items()}
-    XISF.write(str(path), make_pixels()[..., None], image_metadata={"FITSKeywords": keywords}, codec=codec)
+    write_xisf(path, make_pixels(), codec)
     twin = write(tmp_path / "light.fits")
     assert inspect_raw_file(path, camera).header.info == inspect_raw_file(twin, camera).header.info
     images = [
@@ -360,7 +358,18 @@ def test_only_the_same_image_passes_for_its_compressed_raw(tmp_path, camera, pix
     assert (compare_raws(other, raw), compare_raws(raw, other)) == relations
 
 
-@pytest.mark.parametrize("ending", [".fits", ".fits.fz"])
+def write_xisf(path, pixels, codec=None, **keys):
+    keywords = {key: [{"value": repr(value), "comment": ""}] for key, value in (HEADER | keys).items()}
+    XISF.write(str(path), pixels[..., None], image_metadata={"FITSKeywords": keywords}, codec=codec)
+
+
+WRITERS = {".fits": write, ".fits.gz": write, ".fits.fz": write_compressed, ".xisf": write_xisf}
+
+
+@pytest.mark.parametrize(
+    "endings",
+    [".fits .fits", ".fits.fz .fits.fz", ".xisf .xisf", ".fits .fits.fz", ".fits.fz .fits", ".fits .fits.gz"],
+)
 @pytest.mark.parametrize(
     ("pixels", "is_gone", "n_exposures"),
     [
@@ -372,16 +381,23 @@ def test_only_the_same_image_passes_for_its_compressed_raw(tmp_path, camera, pix
     ],
 )
 def test_equal_pixels_with_another_start_are_one_exposure_if_the_file_is_gone(
-    tmp_path, camera, ending, pixels, is_gone, n_exposures
+    tmp_path, camera, endings, pixels, is_gone, n_exposures
 ):
     numbers, ids = SequenceNumberAssigner(camera), set()
-    for hour in (3, 4):
+    for hour, ending in enumerate(endings.split(), 3):
         path = tmp_path / f"{hour}{ending}"
-        (write if ending == ".fits" else write_compressed)(path, pixels, **{"DATE-OBS": f"2026-11-21T0{hour}:00:00"})
+        WRITERS[ending](path, pixels, **{"DATE-OBS": f"2026-11-21T0{hour}:00:00"})
         ids.add(numbers.assign(inspect_raw_file(path, camera).header).info.exposure_id)
         if is_gone:
             path.unlink()
     assert len(ids) == n_exposures
+
+
+def test_a_packed_raw_with_damaged_tiles_still_arrives(tmp_path, camera):
+    path = write_compressed(tmp_path / "light.fits.fz", make_pixels())
+    whole = path.read_bytes()
+    path.write_bytes(whole[:5760] + b"\xff" * 1600 + whole[7360:])  # the table of the tiles' positions
+    assert not inspect_raw_file(path, camera).header.fingerprint.unpacked_digest
 
 
 def test_a_listing_has_the_raws_of_a_fast_series_under_their_posted_numbers_and_no_copy(tmp_path, camera):

@@ -9,29 +9,34 @@ from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.identity import identify_exposure
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.head.raw_update import RawUpdate
-from rapid.outside.arrival.arrival_filter import ArrivalFilter, Deduplicator, RawIdentity, format_uri
+from rapid.outside.arrival.arrival_filter import ArrivalFilter, format_uri
 from rapid.outside.arrival.models import RawArrived, RawHeader, RawQuarantined, RawVersion
 from rapid.outside.arrival.raw_relation import RawRelation
 from rapid.stores.results.raw_contents import EnqueuedRaws
 
-RAW = RawIdentity("LSSTCam", 2026112000001, 94)
+
+def identify(camera, exposure_id, detector, *, is_guider=False):
+    return ExposureInfo.model_construct(camera=camera, exposure_id=exposure_id, detector=detector, is_guider=is_guider)
+
+
+RAW = identify("LSSTCam", 2026112000001, 94)
 FIRST_VERSION = RawVersion("/a.fits", 100, "1")
 
 
 def test_each_detector_exposure_and_guider_is_new():
-    deduper = Deduplicator()
+    deduper = ArrivalFilter()
     others = [
         RAW,
-        RawIdentity("LSSTCam", 2026112000001, 95),
-        RawIdentity("LSSTCam", 2026112000002, 94),
-        RawIdentity("LATISS", 2026112000001, 94),
-        RawIdentity("LSSTCam", 2026112000001, 94, is_guider=True),
+        identify("LSSTCam", 2026112000001, 95),
+        identify("LSSTCam", 2026112000002, 94),
+        identify("LATISS", 2026112000001, 94),
+        identify("LSSTCam", 2026112000001, 94, is_guider=True),
     ]
     assert [deduper.classify(item, FIRST_VERSION)[0] for item in others] == [RawRelation.NEW] * 5
 
 
 def test_the_same_content_is_a_duplicate_from_wherever_it_comes():
-    deduper = Deduplicator()
+    deduper = ArrivalFilter()
     deduper.classify(RAW, FIRST_VERSION)
     assert deduper.classify(RAW, FIRST_VERSION) == (RawRelation.DUPLICATE, FIRST_VERSION)
     assert deduper.classify(RAW, RawVersion("/b.fits", 100, "2")) == (RawRelation.DUPLICATE, FIRST_VERSION)
@@ -41,7 +46,7 @@ def test_the_same_content_is_a_duplicate_from_wherever_it_comes():
 
 
 def test_other_content_replaces_and_the_newer_wins():
-    deduper = Deduplicator()
+    deduper = ArrivalFilter()
     deduper.classify(RAW, FIRST_VERSION)
     longer = RawVersion("/b.fits", 101, "2")
     touched = RawVersion("/b.fits", 101, "3")
@@ -51,11 +56,11 @@ def test_other_content_replaces_and_the_newer_wins():
 
 
 def test_memory_is_bounded_and_the_oldest_is_forgotten():
-    deduper = Deduplicator(remembered=2)
+    deduper = ArrivalFilter(remembered=2)
     for detector in range(3):
-        deduper.classify(RawIdentity("LSSTCam", 1, detector), FIRST_VERSION)
-    assert deduper.classify(RawIdentity("LSSTCam", 1, 2), FIRST_VERSION)[0] is RawRelation.DUPLICATE
-    assert deduper.classify(RawIdentity("LSSTCam", 1, 0), FIRST_VERSION)[0] is RawRelation.NEW
+        deduper.classify(identify("LSSTCam", 1, detector), FIRST_VERSION)
+    assert deduper.classify(identify("LSSTCam", 1, 2), FIRST_VERSION)[0] is RawRelation.DUPLICATE
+    assert deduper.classify(identify("LSSTCam", 1, 0), FIRST_VERSION)[0] is RawRelation.NEW
 
 
 def test_a_uri_is_formatted_for_storage_and_two_long_ones_stay_distinct():
@@ -128,7 +133,7 @@ def test_a_copied_or_rewritten_raw_is_not_quarantined(monkeypatch):
 
 
 def test_a_raw_that_is_compressed_later_is_not_new():
-    deduper, packed = Deduplicator(), RawVersion("/a.fits.fz", 40, "9", "other bytes")
+    deduper, packed = ArrivalFilter(), RawVersion("/a.fits.fz", 40, "9", "other bytes")
     deduper.classify(RAW, FIRST_VERSION)
     assert deduper.classify(RAW, packed) == (RawRelation.DUPLICATE, FIRST_VERSION)
     assert deduper.classify(RAW, RawVersion("/a.fits", 100, "10"))[0] is RawRelation.REPLACEMENT, "taken again"
