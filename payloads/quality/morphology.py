@@ -13,7 +13,14 @@ from payloads.measured import Metric
 from payloads.quality.background_mesh import clipped_scatter
 from payloads.quality.footprints import Footprint, trace_footprints
 from payloads.quality.non_stellar import is_planet
-from payloads.quality.rings import MAX_AXIS_RATIO, DefocusedStars, RadialProfile, find_rings, measure_radial_profile
+from payloads.quality.rings import (
+    MAX_AXIS_RATIO,
+    DefocusedStars,
+    RadialProfile,
+    find_rings,
+    measure_radial_profile,
+    restore_cut_donut,
+)
 from payloads.quality.sky import SkyBackground, Sources, detect_sources
 from payloads.quality.star_evidence import StarEvidence, find_hit_width_limit
 from payloads.quality.trails import MAX_HIT_WIDTH_PX, Trails, count_untrailed_sources, find_trails
@@ -118,6 +125,8 @@ def _classify(
     planet = discs[0] if len(discs) == 1 else None  # Several such discs are defocused stars.
     traced = [(footprint, profile) for footprint, profile in traced if footprint is not planet]
     footprints, profiles = [footprint for footprint, _ in traced], [profile for _, profile in traced if profile]
+    if len(footprints) == 1 and not profiles:
+        profiles = list(filter(None, map(restore_cut_donut, footprints)))
     rings, trails = find_rings(profiles), find_trails(footprints)
     if trails.n:
         trails = replace(trails, n_points=count_untrailed_sources(chain(footprints, remaining_footprints), trails))

@@ -39,6 +39,8 @@ class CoarseImage:
         The image without its background.
     diffuse : ndarray of the same shape, float32
         The part of ``pixels`` that remains when stars and narrow lines are removed.
+    background : ndarray of the same shape, float32
+        The background that was subtracted.
     level, noise
         The sky level without a bias that was left in the image, and the noise of a cell.
     mask
@@ -47,6 +49,7 @@ class CoarseImage:
 
     pixels: NDArray[np.float32]
     diffuse: NDArray[np.float32]
+    background: NDArray[np.float32]
     cell_px: int
     level: float
     noise: float
@@ -84,7 +87,8 @@ def make_overview(sky: SkyBackground, mask: NDArray[np.int32] | None, *, n_ccds:
     square = np.ones((DIFFUSE_CELLS, DIFFUSE_CELLS), dtype=np.uint8)
     diffuse = np.asarray(cv2.morphologyEx(cv2.blur(pixels, (3, 3)), cv2.MORPH_OPEN, square), dtype=np.float32)
     level = min(sky.level, MAX_PLAUSIBLE_GAIN * (sky.noise or math.inf) ** 2)
-    return CoarseImage(pixels, diffuse, factor * sky.bin_factor, level, sky.block_noise / factor, mask)
+    background = np.asarray(cv2.resize(sky.level_map, (width, height)), dtype=np.float32)
+    return CoarseImage(pixels, diffuse, background, factor * sky.bin_factor, level, sky.block_noise / factor, mask)
 
 
 def measure_extended_fraction(overview: CoarseImage | None, sky: SkyBackground) -> float | None:

@@ -6,7 +6,7 @@ about the centre of the outline, not about the centroid.
 """
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import cv2
 import numpy as np
@@ -120,6 +120,18 @@ def measure_radial_profile(footprint: Footprint) -> RadialProfile:
         concentration=float(flux_90_radius / max(half_flux_radius, RADII[1])),
         peak_sigma=footprint.peak / max(footprint.noise, 1e-30),
     )
+
+
+def restore_cut_donut(footprint: Footprint) -> RadialProfile | None:
+    """Return the shape of a donut that the image's edges cut near its middle, by mirroring it; None for other sources."""
+    is_inside = footprint.is_inside
+    pads = [(len(rows) * rows[0].any(), len(rows) * rows[-1].any()) for rows in (is_inside, is_inside.T)]
+    pixels, is_inside = (np.pad(plane, pads, "symmetric") for plane in (footprint.pixels, is_inside))
+    profile = measure_radial_profile(replace(footprint, pixels=pixels, is_inside=is_inside))
+
+    # A mirrored streak encloses a hole too, but covers little of its outline.
+    is_broad = is_inside.sum() * footprint.bin_factor**2 > math.pi / 8 * profile.diameter_px**2
+    return profile if profile.is_ring and profile.rim_fraction >= CLOSED_RIM_FRACTION and is_broad else None
 
 
 @dataclass(frozen=True)

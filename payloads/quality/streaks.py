@@ -163,7 +163,7 @@ def _measure_ridge(overview: CoarseImage, start: complex, end: complex) -> tuple
 def _is_artefact(
     overview: CoarseImage, start: complex, end: complex, half_width: int, heights: NDArray[np.float32]
 ) -> bool:
-    """Return whether a line is a bad row or column, a bias ramp, or the diffraction spike or bleed trail of a bright star."""
+    """Return whether a line is a bad row or column, a bias ramp, an edge, or a bright star's spike or bleed trail."""
     span, height = end - start, median(heights)
     # A line that is found within a wide band can cross it diagonally.
     if abs(span.real) <= MAX_AXIS_SLOPE * abs(span.imag) + half_width // 2:
@@ -172,6 +172,12 @@ def _is_artefact(
     is_weak = height < max(ROW_CONTRAST * overview.level, ROW_SIGMA * overview.noise)
     if follows_rows and (is_weak or half_width > HALF_WIDTHS[0] or overview.is_saturated_along(start, end)):
         return True
+
+    # Without its background, the bright side of an edge, such as a horizon, is a ridge.
+    sides = start + span / 2 + 1j * span / abs(span) * np.array([[-half_width, half_width]])
+    if np.ptp(_sample(overview.background, sides)) > height:
+        return True
+
     fractions = np.linspace(-1.0, 2.0, min(3 * math.ceil(abs(span)), MAX_SAMPLES))
     line_profile = _sample(overview.pixels, (start + span * fractions)[None, :])[0]
     if line_profile.max() < SPIKE_STAR_RATIO * height:

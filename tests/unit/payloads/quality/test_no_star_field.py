@@ -161,3 +161,31 @@ def test_lines_that_begin_and_end_together_are_no_trails(camera, length_px, scat
     frame.camera, frame.detector = camera, camera.detectors[0]
     ImageQuality(QualityConfig(use_astrometry_net=False, mode="photo")).run(frame)
     assert bool(frame.metrics["trail_fraction"]) == are_trails
+
+
+def draw_donut(x, y):
+    radius = np.hypot(X - x, Y - y)
+    return cv2.GaussianBlur(2000.0 * ((radius > 12) & (radius < 35)), (0, 0), 1.5)
+
+
+@pytest.mark.parametrize(
+    ("light", "is_ring"),
+    [
+        (draw_donut(300, 2), True),
+        (draw_donut(-3, 1), True),
+        (draw_line((-5, 70), (70, -5), 2000, 2.0), False),
+        (5000 * np.exp(-np.hypot(X, Y) / 20), False),
+        (cv2.GaussianBlur(2000.0 * (np.hypot(X - 300, Y) < 35), (0, 0), 1.5), False),
+    ],
+    ids=["half a donut", "a quarter", "a streak across a corner", "the glow of an amplifier", "the limb of the moon"],
+)
+def test_only_a_donut_is_a_ring_where_the_edge_cuts_it(camera, light, is_ring):
+    assert measure(camera, expose(light)).metrics["n_rings"] == is_ring
+
+
+@pytest.mark.parametrize("n_streaks", [0, 1])
+def test_a_horizon_is_no_streak(camera, n_streaks):
+    height = Y - 0.6 * X - 100
+    sky = np.where(height > 0, 1500 + 600 * np.exp(-np.abs(height) / 15), 0)
+    streak = n_streaks * draw_line((20, 580), (400, 480), 400, 2.0)
+    assert measure(camera, expose(cv2.GaussianBlur(sky, (0, 0), 2) + streak + STARS)).metrics["n_streaks"] == n_streaks
