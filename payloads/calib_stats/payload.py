@@ -116,10 +116,12 @@ class CalibrationStatistics:
             frame.amps.setdefault(name, {}).update(amp_metrics)
         frame.metrics.update(_detector_metrics(frame.info.image_type, metrics_by_amp, image.size))
 
-        has_bias_steps = frame.metrics.get("includes_bias") and len(frame.detector.amps) > 1
         noise_e = frame.metrics["stdev_e"]
-        if frame.info.image_type is ImageType.DARK and isinstance(noise_e, float) and noise_e and not has_bias_steps:
-            frame.metrics["lit_patch_sigma"] = measure_lit_patch(image) * frame.gain / noise_e
+        if frame.info.image_type is ImageType.DARK and isinstance(noise_e, float) and noise_e:
+            parts = [image]
+            if frame.metrics.get("includes_bias"):  # Each amplifier has its own level.
+                parts = [image[amp.trimmed.slices] for amp in frame.detector.amps]
+            frame.metrics["lit_patch_sigma"] = max(map(measure_lit_patch, parts)) * frame.gain / noise_e
 
     def _dark_metrics(
         self, frame: Frame, statistics: RegionStatistics | None, gain: float, box: tuple[int, int, int, int]

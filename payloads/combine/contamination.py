@@ -58,7 +58,7 @@ def measure_lit_patch(dark: NDArray[np.float32]) -> float:
     [True, False]
     """
     levels = _measure_cells(dark)
-    if min(dark.shape) < 8 * N_CELLS or not np.isfinite(levels).all():  # Smaller cells show mostly noise.
+    if min(dark.shape) < 10 * N_CELLS or not np.isfinite(levels).all():  # Smaller cells show mostly noise.
         return 0.0
 
     y, x = np.mgrid[:N_CELLS, :N_CELLS].reshape(2, -1)
@@ -70,7 +70,7 @@ def measure_lit_patch(dark: NDArray[np.float32]) -> float:
     )
     if 2 * above_plane[inner].max() < above_plane.max():
         return 0.0
-    return float(np.percentile(above_quadric[inner], 98) - np.percentile(above_quadric[inner], 25))
+    return float(above_quadric[inner].max() - np.percentile(above_quadric[inner], 25))
 
 
 def _measure_cells(dark: NDArray[np.float32]) -> NDArray[np.float64]:

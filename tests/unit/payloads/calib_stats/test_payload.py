@@ -8,6 +8,7 @@ import pytest
 from payloads.calib_stats.kernels import NO_MASK, sum_moments
 from payloads.calib_stats.payload import CalibrationStatistics, CalibrationStatisticsConfig, measure_region
 from payloads.mask import BAD
+from rapid.definitions.camera.models import Box
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
@@ -50,15 +51,32 @@ ROWS, COLUMNS = np.mgrid[0 : 1 : SHAPE[0] * 1j, 0 : 1 : SHAPE[1] * 1j]
     [
         (10.0 * (np.abs(ROWS - 0.5) < 0.2) * (COLUMNS > 0.3), True),
         (10.0 * (np.hypot(ROWS - 0.3, COLUMNS - 0.6) < 0.15), True),
+        (10.0 * (np.hypot(ROWS - 0.53, COLUMNS - 0.59) < 0.04), True),
         (0.0, False),
         (300.0 * np.exp(-np.hypot(ROWS, COLUMNS) / 0.15), False),
         (50.0 * ROWS - 80.0 * (COLUMNS - 0.5) ** 2, False),
     ],
-    ids=["the image of a slit", "a spot", "nothing", "the glow of an amplifier", "a warm middle"],
+    ids=["the image of a slit", "a spot", "a small spot", "nothing", "the glow of an amplifier", "a warm middle"],
 )
 def test_only_a_patch_within_a_dark_counts_as_light(light, is_patch):
     frame = run_statistics(make_noise_image(2.0, 5.0) + light, ImageType.DARK, exposure_time_s=60.0)
     assert (frame.metrics["lit_patch_sigma"] > 0.75) == is_patch
+
+
+@pytest.mark.parametrize("light", [0.0, 10.0])
+def test_the_bias_levels_of_amplifiers_neither_hide_nor_imitate_a_patch(light):
+    without_overscan = {"serial_overscan": None, "parallel_overscan": None}
+    boxes = [Box(x0=x, y0=0, width=200, height=400) for x in (0, 200, 400)]
+    amps = [
+        amp.model_copy(update=without_overscan | {"trimmed": box}) for amp, box in zip(CCD.amps, boxes, strict=False)
+    ]
+
+    image = np.random.default_rng(1).normal(np.repeat([400, 900, 500], 200), 5, (400, 600)).astype(np.float32)
+    image[150:250, 330:470] += light
+    frame = make_frame(image, camera=CAMERA, image_type=ImageType.DARK, exposure_time_s=60.0)
+    frame.detector = CCD.model_copy(update={"amps": tuple(amps)})
+    CalibrationStatistics(CalibrationStatisticsConfig()).run(frame)
+    assert (frame.metrics["lit_patch_sigma"] > 0.75) == bool(light)
 
 
 def test_a_bias_mean_is_within_its_standard_error():
