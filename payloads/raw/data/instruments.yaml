@@ -9,7 +9,8 @@
   longitude_deg: -70.8063
   elevation_m: 2215
 
-- name: Hyper Suprime-Cam
+- name: Hyper Suprime-Cam|  # Its early raws have no INSTRUME.
+  telescope: Subaru
   pixel_um: 15.0
   pixel_arcsec: 0.168
   f_ratio: 2.25
@@ -17,7 +18,6 @@
   longitude_deg: -155.4760
   elevation_m: 4139
   headers:
-    image_type: DATA-TYP
     physical_filter: FILTER01
     time: [UT-STR, UT]
 

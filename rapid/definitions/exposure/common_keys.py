@@ -66,7 +66,17 @@ _POINTING_KEYS = (
 
 _ALTERNATIVE_KEYS = {
     "FILTER": ("FILTERS", "FILTNAME", "FILTNAM", "FILTERID", "INSFILTE", "ESO INS FILT1 NAME"),
-    "IMGTYPE": ("OBS-TYPE", "OBS_TYPE", "FRAMETYP", "EXPTYPE", "IMTYPE", "IMAGTYP", "ESO DPR TYPE", "FRAME"),
+    "IMGTYPE": (
+        "OBS-TYPE",
+        "OBS_TYPE",
+        "FRAMETYP",
+        "EXPTYPE",
+        "IMTYPE",
+        "IMAGTYP",
+        "DATA-TYP",
+        "ESO DPR TYPE",
+        "FRAME",
+    ),
     "EXPTIME": ("EXP_TIME", "EXPTIM", "ITIME", "ELAPTIME", "EXPT", "EXP"),
 }
 """Alternative keys of some observatories and programs, by the usual key for the same value."""

@@ -23,7 +23,7 @@ def describe_subaru(ccd, exposure):
     x, y = (SIDE / 2 - sign * PITCH * place for place in PLACES[ccd])
     keys = {
         "INSTRUME": "Hyper Suprime-Cam", "DATA-TYP": "OBJECT", "FILTER01": "HSC-i", "DET-ID": ccd,
-        "DATE-OBS": "2026-11-20", "UT-STR": f"06:1{exposure}:55.908", "EXP-ID": f"HSCA90402{exposure}00",
+        "TELESCOP": "Subaru", "DATE-OBS": "2026-11-20", "UT-STR": f"06:1{exposure}:55.908", "EXP-ID": f"HSCA90402{exposure}00",
         "CTYPE1": "RA---TAN", "CTYPE2": "DEC--TAN", "CRPIX1": x, "CRPIX2": y, "CRVAL1": 320.7, "CRVAL2": 0.5,
         "CD1_1": 0.0, "CD1_2": sign * 4.7e-5, "CD2_1": -sign * 4.7e-5, "CD2_2": 0.0,
     }  # fmt: skip
@@ -78,6 +78,14 @@ def test_the_amplifiers_and_turns_of_hyper_suprime_cam_are_read(tmp_path):
 
     assert [detector.n_quarter for detector in camera.detectors] == [0, 0, 0, 0, 0, 2]
     assert [amp.gain for amp in camera.by_id[59].amps] == [3.1, 3.2]
+
+
+def test_the_early_raws_of_hyper_suprime_cam_name_only_the_telescope(tmp_path):
+    write_raws(tmp_path, lambda *place: describe_subaru(*place) | {"INSTRUME": None})
+    camera, text = infer(tmp_path)
+
+    assert (len(camera.detectors), camera.detectors[0].pixel_mm, camera.elevation_m) == (len(PLACES), 0.015, 4139)
+    assert "image_type" not in text
 
 
 def test_without_positions_the_ccds_are_put_on_a_grid(tmp_path):
