@@ -31,7 +31,7 @@ LEARNED_LIMIT_REASON = "No limit is set, so the exposure is compared with {count
 FEW_EXPOSURES_REASON = "No limit is set, and this telescope has only one or two other exposures to compare with."
 NO_BASELINE_REASON = "No limit is set, and this telescope has no earlier exposures yet. Only an obvious fault counts."
 LACKING_SUFFIX = ":lacking"
-"""Appended to the name of a limited metric, it names the text that says how many CCDs have no value for it."""
+"""Appended to the name of a limited metric, it names the text that lists the CCDs without a value for it."""
 MIN_TYPO_SIMILARITY = 0.8
 """Similarity from which a measured metric is suggested in place of a missing one."""
 

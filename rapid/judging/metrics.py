@@ -9,13 +9,14 @@ from typing import Any
 from payloads.measured import find_metric
 from payloads.verdict.features.models import Features
 from payloads.verdict.features.units import find_factors, find_present_units, with_gain_of_camera
+from payloads.verdict.formatting import format_names
 from payloads.verdict.limits import LACKING_SUFFIX
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.metrics import split_metric_name
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
-STATISTICS: dict[str, Callable[[list[float]], float]] = {
+STATISTICS: dict[str, Callable[[Collection[float]], float]] = {
     "median": statistics.median,
     "mean": statistics.fmean,
     "min": min,
@@ -71,21 +72,28 @@ def _compute_statistics(names: Iterable[str], summary: ExposureSummary, results:
     for name in names:
         statistic, values = _read_values(name, summary, results)
         if values:
-            computed[name] = float(STATISTICS[statistic](values))
+            computed[name] = float(STATISTICS[statistic](values.values()))
     return computed
 
 
 def _describe_lack(name: str, summary: ExposureSummary, results: ResultsStore) -> str | None:
-    """Return how many CCDs have no value for a limit, if some have one."""
-    n_values, n_ccds = len(_read_values(name, summary, results)[1]), len(summary.finished)
-    return f"{n_ccds - n_values} of {n_ccds} CCDs" if 0 < n_values < n_ccds else None
+    """Return the names of the CCDs that have no value for a limit, if some have one."""
+    values = _read_values(name, summary, results)[1]
+    lacking = sorted(set(summary.finished).difference(values))
+    if not (values and lacking):
+        return None
+    names = results.read_detector_names(summary)
+    return format_names([names.get(detector, f"CCD {detector}") for detector in lacking])
 
 
-def _read_values(name: str, summary: ExposureSummary, results: ResultsStore) -> tuple[str, list[float]]:
+def _read_values(name: str, summary: ExposureSummary, results: ResultsStore) -> tuple[str, dict[int, float]]:
     """Return the statistic that a name asks for, and the values of the detectors that have one."""
     metric, statistic = split_metric_name(name)
     if statistic not in STATISTICS:
         metric, statistic = name, "median"
     by_detector = results.read_metric(summary, metric)
-    values = (by_detector.get(detector) for detector in summary.finished)
-    return statistic, [value for value in values if isinstance(value, int | float) and math.isfinite(value)]
+    return statistic, {
+        detector: value
+        for detector in summary.finished
+        if isinstance(value := by_detector.get(detector), int | float) and math.isfinite(value)
+    }

@@ -152,6 +152,11 @@ class DetectorResultStore(SqlStore):
         statement = _RESULTS_OF_BATCH.with_only_columns(_RESULT.detector, _RESULT.document["metrics", metric])
         return dict(map(tuple, self._fetch(statement, identify_batch(summary))))
 
+    def read_detector_names(self, summary: ExposureSummary) -> dict[int, str]:
+        """Return the names of the detectors that have a result in a summary's batch."""
+        statement = _RESULTS_OF_BATCH.with_only_columns(_RESULT.detector, _RESULT.document["detector_name"])
+        return dict(map(tuple, self._fetch(statement, identify_batch(summary))))
+
     def _read_batch(self, batch: dict[str, Any], detectors: Iterable[int] | None = None) -> list[DetectorResult]:
         statement = _RESULTS_OF_BATCH if detectors is None else _RESULTS_OF_BATCH.where(_RESULT.detector.in_(detectors))
         return self._decode_batch(batch, self._fetch(statement, batch))

@@ -40,7 +40,7 @@ def expose(results, seq_num, requirements=None, *, frost=(0.0,) * 9, pipeline="q
         detector: GOOD_METRICS | {"frost_e": value, "is_white": value > 50} for detector, value in enumerate(frost)
     }
     names = {"camera": CAMERA, "pipeline": pipeline}
-    rows = [make_result(seq_num, detector, metrics=values, **names) for detector, values in metrics.items()]
+    rows = [make_result(seq_num, n, metrics=values, detector_name=f"S{n}", **names) for n, values in metrics.items()]
     summary = make_summary(
         seq_num,
         metrics=focal_plane_metrics(metrics) | of_summary,
@@ -63,7 +63,7 @@ def test_ccds_without_a_value_are_shown_as_not_measured(results, write_limits, n
         for n, frost in ((1, (0.0,) * 9), (2, (0.0, 0.0) + (float("nan"),) * 7))
     )
     assert whole == []
-    assert [what.endswith("on 7 of 9 CCDs") for what in partial] == [True]
+    assert [what.endswith("on S2, S3, S4 and 4 more") for what in partial] == [True]
 
 
 def find_value(verdict, requirement):
