@@ -9,7 +9,8 @@ Each folder has the raws of one camera, with any biases, darks and flats. A came
 is used; otherwise the camera is inferred. `rapid replay simulate --from` adds the faults, and `rapid judge` judges the
 folder with and without them. The loss is that of the effective exposure time, relative to the recorded frame.
 A fault in a frame that was already Bad is not counted, because the frame's own fault may rightly lead its verdict.
-For ``--ccds``, the first frames of each folder must be good ones of one field.
+For ``--ccds``, the first frames of each folder must be good ones of one field. With ``--recording``, the faults are also
+added to 189 copies of a result that `season_recording.py` records from a simulated CCD of LSSTCam.
 """
 
 import argparse
@@ -17,25 +18,22 @@ import json
 import subprocess
 import sys
 import tempfile
-from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from itertools import product
 from pathlib import Path
 from typing import Any
 
 sys.path.insert(0, str(Path(__file__).parent.parent))
 
+from mosaic_faults import report_ccd_faults
+
 from rapid.cli.camera.new import infer_camera
 from replay.injection.kinds import FAULT_KINDS
 from replay.injection.series import ExposureTruth
-from tests.skies.storage import read_plain_image
-from tests.support.ccd_faults import CAMERA_CAUSES, CHANGES, write_night
 
 RANKS = {"good": 0, "usable": 1, "cannot_tell": 1, "bad": 2}
 SEVERE_LOSS = 0.5
 PAIRS = "two faults"
-MOSAICS = ((2, 2), (3, 3), (5, 9))
 
 
 @dataclass(frozen=True)
@@ -141,30 +139,6 @@ def report(outcomes: Sequence[Outcome], *, lists_mistakes: bool) -> None:
         )
 
 
-def report_ccd_faults(options: argparse.Namespace) -> None:
-    """Print how often each change of a mosaic gets the right cause, and no wrong one."""
-    columns = list(product(MOSAICS, (False, True)))
-    is_right = defaultdict(list)
-    for folder, (shape, is_repeated) in product(options.folders, columns):
-        frames = [frame for file in sorted(folder.iterdir())[:6] if (frame := read_plain_image(file))]
-        with tempfile.TemporaryDirectory(prefix="bench-faults-") as out:
-            changes = write_night(frames, Path(out), shape, is_repeated=is_repeated)
-            rows = json.loads(run_rapid("judge", out, "--json", "--workers", options.workers))
-        for row in rows:
-            change = changes[Path(row["file"]).name]
-            right = CHANGES[change][1]
-            kinds = {cause["kind"] for cause in row["verdict"]["causes"] if cause["is_significant"]}
-            is_named = kinds == {right} if right in CAMERA_CAUSES else kinds.isdisjoint(CAMERA_CAUSES)
-            is_right[change, shape, is_repeated].append(is_named and (right is None or right in kinds))
-            if options.mistakes and not is_right[change, shape, is_repeated][-1]:
-                print(f"{folder.name}, {shape}, repeated={is_repeated}, {change}: {row['grade']}: {row['cause']}")
-
-    titles = [f"{rows * across} CCDs, {'repeated' if again else 'new'} field" for (rows, across), again in columns]
-    print(f"| Change | {' | '.join(titles)} |\n|---|{'---|' * len(columns)}")
-    for change in CHANGES:
-        print(f"| {change} | {' | '.join(format_share(is_right[change, *column]) for column in columns)} |")
-
-
 def main() -> None:
     """Run the benchmark."""
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
@@ -175,9 +149,10 @@ def main() -> None:
     parser.add_argument("--workers", type=int, default=1)
     parser.add_argument("--mistakes", action="store_true", help="list each wrong verdict")
     parser.add_argument("--ccds", action="store_true", help="add faults of single CCDs instead")
+    parser.add_argument("--recording", type=Path, help="with --ccds: a folder that keeps recorded results of LSSTCam")
     options = parser.parse_args()
     if options.ccds:
-        report_ccd_faults(options)
+        report_ccd_faults(options.folders, options.recording, lists_mistakes=options.mistakes)
         return
     outcomes = [outcome for folder in options.folders for outcome in try_faults(folder, options)]
     report(outcomes, lists_mistakes=options.mistakes)

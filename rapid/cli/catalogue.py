@@ -83,13 +83,14 @@ def learn(
     """
     from payloads.astrometry.catalogue import write_catalogue
     from payloads.quality.reference_stars import collect_reference_stars
-    from rapid.cli.process.command import open_calibs, read_file
+    from rapid.cli.process.command import open_calibs, split_raws
     from rapid.definitions.pipeline.store import load_pipeline
     from rapid.worker.run import PipelineRunner, RawInput
 
     runner = PipelineRunner(calibs_for=open_calibs(calibs) if calibs else None, needs_all_rows=True)
     pipeline = load_pipeline("quicklook")
-    frames = (runner.run(RawInput(uri=str(path), data=read_file(path)), pipeline=pipeline).frame for path in files)
+    raws = (raw for path in files for raw in split_raws(path, None, set()))
+    frames = (runner.run(RawInput(uri, read()), pipeline=pipeline, camera=camera).frame for uri, read, camera in raws)
     ra, dec, magnitudes, n_frames, parity = collect_reference_stars(frames)
     if len(ra) == 0:
         raise ConfigurationError("files", "no raw has stars with a position, a filter and an exposure time")

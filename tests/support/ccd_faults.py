@@ -1,6 +1,7 @@
 """Make a night of a mosaic from the frames of one CCD, with faults of single CCDs and with things that only resemble them."""
 
 from collections.abc import Callable, Sequence
+from enum import StrEnum
 from itertools import cycle
 from pathlib import Path
 from typing import NamedTuple
@@ -14,6 +15,16 @@ from tests.skies.storage import cut_into_ccds
 CAMERA_CAUSES = frozenset({"dead_amps", "changed_gain", "wrong_pixels", "read_out_failed"})
 N_FIRST, VICTIM = 4, 1
 """The number of healthy exposures at the start, and the index of the CCD that fails."""
+FIRST_RA_DEG, RA_STEP_DEG, DEC_DEG = 10.0, 2.0, 20.0
+
+
+class Field(StrEnum):
+    """What the stars of an exposure can be compared with."""
+
+    NEW = "new"
+    CATALOGUED = "new, with a catalogue"
+    REPEATED = "repeated"
+    DITHERED = "dithered by up to half a CCD"
 
 
 class Scene(NamedTuple):
@@ -77,24 +88,28 @@ CHANGES: dict[str, tuple[Callable[[Scene], np.ndarray], str | None]] = {
 
 
 def write_night(
-    frames: Sequence[fits.PrimaryHDU], folder: Path, shape: tuple[int, int], *, is_repeated: bool
+    frames: Sequence[fits.PrimaryHDU], folder: Path, shape: tuple[int, int], field: Field
 ) -> dict[str, str]:
     """Write mosaics of so many rows and columns, a healthy one after each changed one; return each file's change."""
     names = ["healthy"] * N_FIRST + [name for change in CHANGES for name in (change, "healthy")]
-    height, width = (side // n for side, n in zip(frames[0].data.shape, shape, strict=True))
-    ccds = [np.s_[y * height : (y + 1) * height, x * width : (x + 1) * width] for y, x in np.ndindex(shape)]
+    max_dither = np.array(frames[0].data.shape) // (2 * np.array(shape) + 1) * (field is Field.DITHERED)
+    height, width = frames[0].data.shape - max_dither
+    rows, columns = height // shape[0], width // shape[1]
+    ccds = [np.s_[y * rows : (y + 1) * rows, x * columns : (x + 1) * columns] for y, x in np.ndindex(shape)]
     rng, previous, changes = np.random.default_rng(0), frames[0].data, {}
 
     for number, (name, frame) in enumerate(zip(names, cycle(frames))):
-        sigma = 1.05 * np.median(np.abs(np.diff(frame.data[::4])))
-        pixels = frame.data + rng.normal(0, 0.2 * sigma, frame.data.shape)  # A frame may be used several times.
+        y, x = rng.integers(max_dither + 1)
+        pixels = frame.data[y : y + height, x : x + width]
+        sigma = 1.05 * np.median(np.abs(np.diff(pixels[::4])))
+        pixels = pixels + rng.normal(0, 0.2 * sigma, pixels.shape)  # A frame may be used several times.
         scene = Scene(pixels, previous, float(np.median(pixels)), rng.normal(0, sigma, pixels.shape), ccds)
         previous = CHANGES[name][0](scene).astype(np.float32)
 
-        field = 0 if is_repeated else number
-        cards = {key: frames[0].header[key] for key in ("EXPTIME", "FILTER") if key in frames[0].header}
+        pointing = number if field in {Field.NEW, Field.CATALOGUED} else 0
+        cards = {"EXPTIME": frames[0].header.get("EXPTIME", 30.0), "FILTER": "r", "PIXSCALE": 1.0, "AIRMASS": 1.0}
         cards |= {"INSTRUME": "Mosaic", "IMAGETYP": "object", "DATE-OBS": f"2026-11-21T03:{number:02d}:00"}
-        cards |= {"OBJECT": f"F{field}", "RA": 10.0 + 5 * field, "DEC": 20.0}
+        cards |= {"OBJECT": f"F{pointing}", "RA": FIRST_RA_DEG + RA_STEP_DEG * pointing, "DEC": DEC_DEG}
         cut_into_ccds(previous, fits.Header(cards), *shape).writeto(folder / f"{number:02d}.fits")
         changes[f"{number:02d}.fits"] = name
     return changes

@@ -20,6 +20,7 @@ from payloads.quality.area_grid import EDGE_MARGIN_PX, MIN_STARS_PER_AREA, N_ARE
 from payloads.quantiles import median, median_by_group
 from payloads.verdict.features.inputs import DetectorLike, DetectorRow, ReferenceExposure
 from payloads.verdict.features.models import Estimate
+from payloads.verdict.features.quorum import MAX_OUTLIERS
 from payloads.verdict.features.star_list import predict_errors, read_or_zero
 from payloads.verdict.features.star_matching import MIN_STARS_TO_RECOGNISE, StarMatcher
 from payloads.verdict.identity_cache import cache_by_identity
@@ -36,6 +37,8 @@ VARIABLE_STAR_ERROR_MAG = 0.06
 """Additional error of a measurement from one or two stars, which may be variable."""
 MAX_EXACT_SHIFT = 0.2
 """Shift of the stars, relative to the radius of a CCD, up to which they match even if the CCDs' positions are inexact."""
+MAX_FOREIGN_MATCHES, MIN_OWN_MATCHES = 0.25, 0.5
+"""Fractions of the stars that match known ones by chance, and on a CCD that shows the right sky."""
 CORE_NOISE_RATIO, CORE_ERROR_MAG = 0.5, 0.03
 """Noise of a core magnitude relative to that of an aperture magnitude, and its error from changes of the PSF."""
 
@@ -241,11 +244,16 @@ class StarComparison:
             if (noise := result.metrics.get("sky_noise_e")) and earlier_noise.get(result.detector):
                 result.metrics["sky_noise_change"] = noise / earlier_noise[result.detector]
 
-        if self.shift_arcsec < MAX_EXACT_SHIFT * 3600.0 * _lay_out_detectors(self.camera).reach_deg:
-            n_matchable = np.minimum(n_measured, np.bincount(row, np.isfinite(reference_mag), n_rows))
-            n_found = np.bincount(row, is_matched, n_rows)
-            for index in np.flatnonzero(n_matchable >= 2 * MIN_STARS_PER_AREA):
-                compared[index].metrics["matched_fraction"] = float(n_found[index] / n_matchable[index])
+        n_matchable = np.minimum(n_measured, np.bincount(row, np.isfinite(reference_mag), n_rows))
+        fraction = np.bincount(row, is_matched, n_rows) / np.maximum(n_matchable, 1)
+        is_testable = n_matchable >= 2 * MIN_STARS_PER_AREA
+        if self.shift_arcsec > MAX_EXACT_SHIFT * 3600.0 * _lay_out_detectors(self.camera).reach_deg:
+            # The stars have crossed gaps and zones of distortion. Nearly all CCDs must show that these are known.
+            is_testable &= n_matchable > n_measured / 3
+            n_doubtful = np.count_nonzero(is_testable & (fraction < MIN_OWN_MATCHES))
+            is_testable &= n_doubtful <= min(MAX_OUTLIERS, is_testable.sum() / 3)
+        for index in np.flatnonzero(is_testable):
+            compared[index].metrics["matched_fraction"] = float(fraction[index])
         return compared
 
 

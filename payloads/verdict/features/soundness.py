@@ -17,7 +17,8 @@ from payloads.verdict.features.areas import MIN_NORMAL_FLUX, MIN_SKY_E, Mask
 from payloads.verdict.features.detectors import list_known_faulty_amps
 from payloads.verdict.features.inputs import DetectorLike, DetectorRow, is_sky_level_known, read_column
 from payloads.verdict.features.models import Electronics, Features
-from payloads.verdict.features.photometry import MIN_STARS_PER_CCD
+from payloads.verdict.features.reference import MAX_FOREIGN_MATCHES, MIN_OWN_MATCHES
+from payloads.verdict.features.star_matching import MIN_STARS_TO_RECOGNISE
 from rapid.definitions.camera.models import Camera, Detector
 
 MIN_BROKEN_FRACTION = 0.5
@@ -26,8 +27,6 @@ MIN_OUTLIER_DISTANCE = 8.0
 """Distance of a faulty part from the median of all, relative to the median of such distances."""
 MIN_GAIN_RATIO = 1.2
 """Smallest change of a gain that the sky alone shows. Without a flat, amplifiers differ by a tenth."""
-MAX_FOREIGN_MATCHES, MIN_OWN_MATCHES = 0.25, 0.5
-"""Fractions of the stars that match known ones by chance, and on a CCD that shows the right sky."""
 MIN_SHIFT_PX = 8.0
 """Offset of a CCD's stars from those of the others that no error of the camera's geometry explains."""
 N_EARLIER_EXPOSURES = 20
@@ -215,8 +214,10 @@ def _measure_offsets(rows: Sequence[DetectorLike]) -> Array:
 def _find_foreign(rows: Sequence[DetectorLike]) -> Mask:
     """Return the CCDs with the usual stars that match neither the catalogue nor the reference, while others do."""
     n_stars, fwhm = read_column(rows, "n_psf_stars"), read_column(rows, "psf_fwhm_arcsec")
-    n_matchable = np.fmin(n_stars, np.nan_to_num(read_column(rows, "n_catalogue_stars")))
-    in_catalogue = np.where(n_matchable >= MIN_STARS_PER_CCD, read_column(rows, "n_astrometry_stars") > 0, np.nan)
+    n_known, n_matched = (read_column(rows, name) for name in ("n_catalogue_stars", "n_astrometry_stars"))
+    # The known stars include those beside a CCD, and those that are too faint. The matched CCDs show how many count.
+    n_expected = n_known * _find_typical(n_matched / np.where(n_matched * n_known > 0, n_known, np.nan))
+    in_catalogue = np.where((n_matched > 0) | (n_expected >= MIN_STARS_TO_RECOGNISE), n_matched > 0, np.nan)
     # A wrong angle or scale lets only the CCDs near the axis match, and each gives another pointing.
     is_geometry_right = _find_typical(_measure_offsets(rows)) < 2 * _find_typical(fwhm) and not any(
         row.metrics.get("sky_angle_note") for row in rows

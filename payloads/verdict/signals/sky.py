@@ -32,8 +32,8 @@ PATTERN_CHANGE = 0.2
 """Change of the mean pattern of bias and dark between exposures, in units of a pixel's noise."""
 MAX_SHADOWED_SKY_RATIO = 2.0
 """Maximum level of the darker areas, relative to the brighter ones before, for a shadow. Above it, light was added."""
-STEADY_SKY_TOLERANCE = 0.04
-"""Maximum rise of the unshadowed background, for a shadow that is found from the background alone."""
+STEADY_SKY_TOLERANCE, OTHER_FIELD_TOLERANCE = 0.04, 0.1
+"""For a shadow that only the background shows: the maximum rise of the rest, and its maximum change in a new field."""
 MOON_MODEL_ERROR = 0.2
 """Relative error of the predicted moonlight. Haze scatters more of it."""
 BRIGHT_TWILIGHT_DEG = (-12.0, -3.0)
@@ -231,15 +231,21 @@ class SkySignals:
     def shadow(self) -> Shadow:
         """What a new shadow has taken. It needs no stars."""
         table = self._night.table
+        peers = self._night.peers
         own = self._night.own
-        rows = self._night.peers.repeats & (table.floor_e * table.sky_e > 0)
-        if rows.sum() < MIN_BASELINE_EXPOSURES or not (self.uneven_change and self.uneven_change.is_darker):
+        rows = peers.repeats
+        if self.uneven_change is None:
+            rows = peers.comparable & peers.earlier & peers.equal_length & peers.same_calibs
+        rows = rows & (table.floor_e * table.sky_e > 0)
+        if rows.sum() < MIN_BASELINE_EXPOSURES:
             return Shadow()
 
-        ceiling_e = find_median(table.ceiling_e[rows], n_last=MIN_BASELINE_EXPOSURES)
-        if own(table.ceiling_e) > (1.0 + STEADY_SKY_TOLERANCE) * ceiling_e:
-            return Shadow()
-
+        growth = own(table.ceiling_e) / find_median(table.ceiling_e[rows], n_last=MIN_BASELINE_EXPOSURES)
         deficit = own(table.deficit) - find_best_lasting(table.deficit[rows])
         dark_fraction = own(table.dark_fraction) - find_best_lasting(table.dark_fraction[rows])
-        return Shadow(max(deficit, 0.0), max(dark_fraction, 0.0))
+
+        if self.uneven_change is None:  # A target would have raised the brighter part above the sky of other fields.
+            is_shadow = dark_fraction > 0 and abs(growth - 1.0) < OTHER_FIELD_TOLERANCE
+        else:
+            is_shadow = self.uneven_change.is_darker and growth <= 1.0 + STEADY_SKY_TOLERANCE
+        return Shadow(max(deficit, 0.0), max(dark_fraction, 0.0)) if is_shadow else Shadow()

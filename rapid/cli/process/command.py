@@ -81,7 +81,7 @@ def process(
     reported_cameras: set[str] = set()
     sequence_assigners: dict[str, SequenceNumberAssigner] = {}
     for uri, read_data, raw_camera in (
-        raw for path in files for raw in _split_raws(path, expected_camera, reported_cameras)
+        raw for path in files for raw in split_raws(path, expected_camera, reported_cameras)
     ):
         try:
             data = read_data()
@@ -116,7 +116,7 @@ def _run(runner: "PipelineRunner", raw: "RawInput", pipeline: Pipeline | None, c
     return run_afterburner(runner, runner.prepare(raw, pipeline=pipeline, camera=camera))
 
 
-def _split_raws(
+def split_raws(
     path: Path, camera: Camera | None, reported_cameras: set[str]
 ) -> Iterator[tuple[str, Callable[[], bytes], Camera | None]]:
     """Yield the URI, a function that reads the data, and the camera of each raw in a file (one per detector)."""

@@ -175,6 +175,19 @@ def test_the_lit_rest_of_a_mostly_shadowed_field_is_no_stray_light():
     assert "stray_light" not in reported(verdict)
 
 
+@pytest.mark.parametrize(
+    ("floor_e", "ceiling_e", "is_shadow"),
+    [(300, 900, True), (890, 1600, False), (300, 600, False)],
+    ids=["a part is darker", "a nebula", "a nebula under a darker sky"],
+)
+def test_a_shadow_in_a_new_field_leaves_the_rest_as_bright_as_the_other_fields(floor_e, ceiling_e, is_shadow):
+    even = {"structure": {"floor_e": 890, "excess_e": 8, "ceiling_e": 910, "deficit": 0.01}}
+    uneven = {"floor_e": floor_e, "excess_e": 300, "ceiling_e": ceiling_e, "deficit": 0.2, "dark_fraction": 0.3}
+    series = [make_features(index, background=even) for index in range(4)]
+    other = make_features(4, system=2, setup={"ra_deg": 90.0, "target": "other"}, background={"structure": uneven})
+    assert ("dark_part" in reported(judge_last([*series, other]))) == is_shadow
+
+
 @pytest.mark.parametrize(("sky", "cause"), [(3000.0, "no_stars"), (30_000.0, "bright_sky")])
 def test_a_bright_sky_explains_missing_stars_only_if_it_can_hide_them(sky, cause):
     empty = make_features(12, sky=sky, fwhm=None, dimming=None, sources={"n_stars": 0, "n_sources": 1})

@@ -7,7 +7,7 @@ import pytest
 from astropy.io import fits
 from scipy import ndimage
 
-from tests.support.ccd_faults import CAMERA_CAUSES, CHANGES, write_night
+from tests.support.ccd_faults import CAMERA_CAUSES, CHANGES, Field, write_night
 from tests.support.environment import make_clean_environment
 from tests.support.fork_server import run_rapid
 from tests.unit.payloads.verdict.lsstcam_rows import SCIENCE, judge_after, make_rows
@@ -56,6 +56,12 @@ def test_a_clouded_sparse_or_blurred_ccd_is_not_accused(excuse):
     assert "wrong_pixels" not in judge_after(make_rows(9, dict.fromkeys(SCIENCE[:5], UNMATCHED | excuse)), 0)[0]
 
 
+def test_a_ccd_is_not_accused_if_the_catalogue_is_so_shallow_that_the_others_barely_match():
+    shallow = {"n_catalogue_stars": 14, "n_astrometry_stars": 6}
+    changes = dict.fromkeys(SCIENCE, shallow) | dict.fromkeys(SCIENCE[::9], shallow | UNMATCHED)
+    assert "wrong_pixels" not in judge_after(make_rows(9, changes), 0)[0]
+
+
 def draw_frames(n):
     rng = np.random.default_rng(1)
     stars = np.zeros((600, 600))
@@ -64,9 +70,19 @@ def draw_frames(n):
     return [fits.PrimaryHDU(rng.poisson(light).astype(np.float32), fits.Header({"EXPTIME": 30.0})) for _ in range(n)]
 
 
+@pytest.mark.slow("processes nine CCDs")
+def test_a_catalogue_is_learned_from_all_ccds_of_a_file(tmp_path):
+    write_night(draw_frames(1), tmp_path, (3, 3), Field.NEW)
+    environment = make_clean_environment() | {"RAPID_CAMERA_PATH": str(tmp_path)}
+    run_rapid("camera", "new", "00.fits", cwd=tmp_path, env=environment)
+    done = run_rapid("catalogue", "learn", "00.fits", "--into", "own", cwd=tmp_path, env=environment)
+    assert "stars in 9 raws" in done.stdout, done.stderr
+
+
 @pytest.mark.slow("judges a night of a mosaic")
-def test_every_fault_in_the_pixels_of_a_repeated_field_gets_its_cause(tmp_path):
-    changes = write_night(draw_frames(5), tmp_path, (3, 3), is_repeated=True)
+@pytest.mark.parametrize("field", [Field.REPEATED, Field.DITHERED])
+def test_every_fault_in_the_pixels_of_a_repeated_field_gets_its_cause(tmp_path, field):
+    changes = write_night(draw_frames(5), tmp_path, (3, 3), field)
     done = run_rapid("judge", ".", "--json", "--workers", "1", cwd=tmp_path, env=make_clean_environment())
 
     for row, change in zip(json.loads(done.stdout), changes.values(), strict=True):
