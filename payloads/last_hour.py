@@ -105,8 +105,9 @@ def _describe_change(
     scatter = statistics.median(abs(b - a) for a, b in pairwise(values)) if len(values) > N_AT_EACH_END else 0.0
     threshold = max(quantity.min_change, quantity.min_fraction * abs(first), MIN_CHANGE_IN_STEPS * scatter)
     degraded = [value for exposure, value in measured if night.get_grade(exposure) in DEGRADED_GRADES]
-    if night.get_grade(measured[-1][0]) in DEGRADED_GRADES and abs(values[-1] - last) >= threshold:
-        last = values[-1]  # A median would hide a fault that has just begun.
+    ends_with_fault = any(night.get_grade(exposure) in DEGRADED_GRADES for exposure, _ in measured[-2:])
+    if ends_with_fault and abs(values[-1] - last) >= threshold:
+        last = values[-1]  # A median would hide a fault that has just begun or ended.
     # The median decides whether there is a change. The sentence quotes the newest value, as the tiles beside it do.
     newest = values[-1]
     if abs(last - first) >= threshold and abs(newest - last) <= abs(newest - first):

@@ -261,7 +261,7 @@ def try_on_nights(
 def send_test(rules: RulesFile = None, camera: CameraName = None, data: DataFolderOption = None) -> None:
     """Send a test alert with a picture to each receiver.
 
-    If a system is running, its display and `rapid status` show a failure until the next test.
+    A failed test stays on the display and in `rapid status` until the next test.
 
     Example: rapid alerts test --rules alerts.yaml
     """

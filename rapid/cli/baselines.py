@@ -40,16 +40,14 @@ def show(
 @baselines_app.command("forget")
 def forget(
     stores: DataStores,
-    field: Annotated[
-        str | None, typer.Option(help="A target's name, for all filters; or any exposure of one field.")
-    ] = None,
+    field: Annotated[str | None, typer.Option(help="Name of a target, or one exposure of the field.")] = None,
     night: Annotated[
         int | None, typer.Option(parser=read_day, metavar="DAY_OBS", help="An observing day, such as 20261120.")
     ] = None,
     reason: Annotated[str, typer.Option(help="Reason; it is recorded with your name.")] = "",
     as_json: AsJson = False,
 ) -> None:
-    """Stop learning from the exposures that a field or a night has so far. Nothing is deleted.
+    """Forget the usual values learned from a field or a night. Nothing is deleted.
 
     Example: rapid baselines forget --field M13 --reason 'stuck filter wheel'
     """

@@ -16,7 +16,7 @@ EVERYDAY_SETTINGS = ("raws", "data", "max_fwhm_arcsec", "notify", "host", "port"
 
 def config(
     word: Annotated[str, typer.Argument(help="Explain the settings whose name or description has this word.")] = "",
-    explain_all: Annotated[bool, typer.Option("--all", help="Also explain every setting, as in a pipe.")] = False,
+    explain_all: Annotated[bool, typer.Option("--all", help="Explain every setting.")] = False,
     as_json: AsJson = False,
 ) -> None:
     """Show the settings in effect, and where each one came from. Secrets are hidden.

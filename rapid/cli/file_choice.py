@@ -32,20 +32,19 @@ LinkOption = Annotated[
     typer.Option(
         parser=parse_path,
         metavar="FOLDER",
-        help="Link to the chosen files from this folder, and remove the links of earlier runs.",
+        help="Put links to the chosen files into this folder. They replace earlier links.",
     ),
 ]
 ByTargetOption = Annotated[
     bool,
     typer.Option(
         "--by-target",
-        help="Arrange the links by field and filter, beside their biases, darks and flats. Unless you choose grades, "
-        "this also takes the Bad exposures that are only fainter.",
+        help="Sort the links by field and filter, and add their calibrations. Faint Bad exposures are included, unless you give --keep.",
     ),
 ]
 SkyOnlyOption = Annotated[
     bool | None,
-    typer.Option("--sky-only/--with-calibrations", help="Whether biases, darks and flats are left out of the list."),
+    typer.Option("--sky-only/--with-calibrations", help="Leave out biases, darks and flats, or list them too."),
 ]
 AsCsv = Annotated[bool, typer.Option("--csv", help="Print as CSV.")]
 

@@ -21,7 +21,7 @@ def failed(
     as_json: AsJson = False,
     limit: Annotated[int, typer.Option(min=1, help="Maximum number of rows.")] = 50,
 ) -> None:
-    """List failed jobs, newest first, then those that wait for another attempt, and any process that fails alone."""
+    """List failed jobs, jobs that will be retried, and faulty processes."""
     from rapid.board.health.findings import FindingKind
     from rapid.board.health.reader import read_findings
     from rapid.job_queue.redo import list_delayed_jobs
@@ -64,7 +64,7 @@ def retry(job_queue: OpenJobQueue, job_id: JobId) -> None:
 
 @jobs_app.command("discard")
 def discard(job_queue: OpenJobQueue, job_id: JobId) -> None:
-    """Remove a failed job from the list, or end one that waits or runs. Without the last number, end those of all CCDs."""
+    """Remove a failed, waiting or running job. For all CCDs, leave out the id's last number."""
     if not (job_queue.discard_dead_letter(job_id) or _discard_open_jobs(job_queue, job_id)):
         print(f"{job_id} is not a failed job, and does not wait or run")
         raise typer.Exit(1)

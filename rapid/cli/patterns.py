@@ -25,7 +25,7 @@ def patterns(
     camera: Annotated[str | None, typer.Option(help="Name or definition file of the camera [RAPID_CAMERA].")] = None,
     phase: Annotated[
         int,
-        typer.Option(min=0, help="Which of its selections to show, for a pattern that alternates between exposures."),
+        typer.Option(min=0, help="The step to show, if the pattern alternates."),
     ] = 0,
     as_json: AsJson = False,
     plot: Annotated[

@@ -45,33 +45,26 @@ def cleanup(
             min=0, max=876_000, help="Keep files younger than this. Lower it only while nothing is being processed."
         ),
     ] = 24,
-    list_files: Annotated[
-        bool, typer.Option("--list", help="Print the URL of each expired file instead of totals.")
-    ] = False,
-    list_kept: Annotated[
-        bool, typer.Option("--list-kept", help="Print the path of each file that is left alone instead of totals.")
-    ] = False,
+    list_files: Annotated[bool, typer.Option("--list", help="Print the URL of each expired file.")] = False,
+    list_kept: Annotated[bool, typer.Option("--list-kept", help="Print the path of each file that stays.")] = False,
     null: Annotated[
         bool, typer.Option("--null", "-0", help="List the files as paths that end with NUL, for xargs -0.")
     ] = False,
     history: Annotated[bool, typer.Option("--history", help="Print what earlier cleanups have deleted.")] = False,
     recover: Annotated[
         bool,
-        typer.Option("--recover", help="Read the summaries and calibs that the results store lacks from their files."),
+        typer.Option("--recover", help="Restore missing summaries and calibs from their files."),
     ] = False,
     adopt: Annotated[
         bool,
-        typer.Option(
-            "--adopt", help="Declare that this installation wrote the files that its results list, so that they expire."
-        ),
+        typer.Option("--adopt", help="Treat the files of all stored results as our own, so that they expire."),
     ] = False,
     as_json: AsJson = False,
     **settings: Any,
 ) -> None:
     """Show the files that have expired, and delete them with --delete. Example: rapid cleanup --keep-pictures-days 30
 
-    Only files that this installation can show to have written are deleted. Raws, the metrics of CCDs, verdicts, logs,
-    and calibs that are valid or that a result used are never deleted.
+    It deletes only its own files. It never deletes raws, metrics, verdicts or logs. Valid and used calibs also stay.
     """
     from rapid.system.retention import make_cleanup
 

@@ -77,12 +77,12 @@ def judge(
         int | None, typer.Option(min=1, help="Number of files processed at a time; one per core by default.")
     ] = None,
 ) -> None:
-    """Grade the exposures in files or folders: one line each, three sentences on each night, and the totals.
+    """Grade the exposures in files or folders, and summarise each night.
 
     Example: rapid judge /data/tonight --report
 
     Biases, darks and flats among the files are combined and applied. Your files are not changed. The exit status
-    is 1 if a file could not be judged, whatever the grades are.
+    is 1 only if a file could not be judged.
     """
     from rapid.cli.camera.new import describe_other_files
     from rapid.cli.judge.cameras import sort_by_camera

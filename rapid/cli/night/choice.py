@@ -22,7 +22,7 @@ NightsArgument = Annotated[
     str | None,
     typer.Argument(
         metavar="NIGHTS",
-        help="An observing day, a range such as 20261120..20261130, or all. By default the newest, or all with --target.",
+        help="An observing day, a range such as 20261120..20261130, or all. The default is the newest night; with --target, it is all.",
     ),
 ]
 TargetOption = Annotated[str | None, typer.Option(help='Only this target or program; "M 13" and m13 are the same.')]

@@ -47,11 +47,11 @@ def report(
     as_json: AsJson = False,
     link_to: Annotated[str, typer.Option(help="URL of the display that the HTML report links to.")] = "",
 ) -> None:
-    """Print how a night went: the good time of each target, the time lost by cause, and the periods with problems.
+    """Print how a night went: its good time, its lost time, and its problems.
 
     Example: rapid night report 20261120 --camera LSSTCam --html report.html
 
-    For several nights or one target, it prints the time of each target and filter, in all and by night.
+    For several nights, it adds up the time of each target and filter.
     """
     from payloads.night.season import add_up_season
     from rapid.reports.text import describe_report, describe_season

@@ -25,7 +25,9 @@ def grade(
     stores: LiveStores,
     choice: Annotated[
         GradeChoice,
-        typer.Argument(metavar="GRADE", case_sensitive=False, help="good, usable or bad; computed removes your grade."),
+        typer.Argument(
+            metavar="GRADE", case_sensitive=False, help="good, usable or bad. To remove your grade, give computed."
+        ),
     ],
     exposures: Annotated[list[str], typer.Argument(metavar="EXPOSURE...", help=EXPOSURES_HELP)],
     reason: Annotated[str, typer.Option(help="Reason; it is recorded with your name.")] = "",

@@ -46,7 +46,7 @@ def baseline_routes(reader: EventReader) -> APIRouter:
 
     @router.post("/api/baselines/forgotten", status_code=201, summary="Forget a field or a night")
     async def forget(request: ForgetRequest, user: Author) -> Forgetting:
-        """Stop learning from the exposures that a field or a night has so far. Nothing is deleted."""
+        """Forget the usual values learned from a field or a night. Nothing is deleted."""
         if (request.field is None) == (request.night is None):
             raise BadRequestError("field", "give either a field or a night")
 

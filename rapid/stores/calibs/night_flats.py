@@ -51,7 +51,7 @@ def describe_night_flats(results: ResultsStore, camera: Camera, summaries: Itera
 
 def _name_flats(flats: Sequence[CalibRecord], day_obs: int) -> dict[str, str]:
     """Return the words for each flat, by its id."""
-    words_by_night = {None: "an imported flat", day_obs: "the flat of that night"}
+    words_by_night = {None: "the imported flat", day_obs: "the flat of that night"}
     nights = {flat.calib_id: _find_night(flat) for flat in flats}
     return {calib_id: words_by_night.get(night, f"the flat of {night}") for calib_id, night in nights.items()}
 
@@ -70,7 +70,7 @@ def _describe_applied(
 def _explain_newest(
     results: ResultsStore, exposures: Sequence[tuple[DetectorResult, ExposureSummary]], flats: Sequence[CalibRecord]
 ) -> str:
-    """Return a clause on why an exposure lacks the newest flat up to its night; nothing if all have it."""
+    """Return a further sentence on why an exposure lacks the newest flat up to its night; nothing if all have it."""
     day_obs = exposures[0][0].day_obs
     so_far = [flat for flat in flats if (_find_night(flat) or int(f"{flat.moment:%Y%m%d}")) <= day_obs]
     newest = max(so_far or flats, key=lambda flat: (flat.moment, flat.created_at))
@@ -79,8 +79,8 @@ def _explain_newest(
     for result, summary in lacking[-1:]:
         for use in explain_calibs(CalibChooser(results), result, summary.metadata, max_per_kind=None, kinds=("flat",)):
             if use.calib_id == newest.calib_id:
-                extent = "not applied" if len(lacking) == len(exposures) else "not applied to all"
-                return f"; {newest.calib_id} was {extent}, because {use.reason}".removesuffix(".")
+                who = "They" if len(lacking) == len(exposures) else "Some"
+                return f". {who} did not get {newest.calib_id}, because {use.reason}".removesuffix(".")
     return ""
 
 

@@ -60,7 +60,7 @@ def test_the_running_system_ends_with_the_calibs_of_judge(tmp_path, seed):
         for row in json.loads(judged.stdout)
         if row["calib_choices"]
     }
-    shaded = r"On 20261121, the exposures in L got the flat of 20261120; the flat of that night was not applied, because it fits the sky less well"
+    shaded = r"On 20261121, the exposures in L got the flat of 20261120\. They did not get the flat of that night, because it fits the sky less well"
     assert re.search(shaded, judged.stderr), judged.stderr
     assert "On 20261123, the exposures in L got the flat of that night" in judged.stderr
 

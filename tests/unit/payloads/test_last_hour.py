@@ -45,6 +45,8 @@ def test_a_drift_a_new_fault_and_a_past_fault_are_told_apart():
     assert describe_last_hour(make_night([2.0] * 8 + [4.0])).changes == ["FWHM rose from 2.00″ to 4.00″."]
     past = describe_last_hour(make_night([2.0] * 4 + [4.0] + [2.0] * 3 + [2.1]), has_pixel_scale=False)
     assert past.changes == ["FWHM is back at 2.10 px after 4.00 px."]
+    ended = describe_last_hour(make_night([2.0] * 6 + [4.0] * 3 + [2.1]))
+    assert ended.changes == ["FWHM is back at 2.10″ after 4.00″."]
 
 
 def test_only_the_hour_up_to_the_newest_exposure_counts():

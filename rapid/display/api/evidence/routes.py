@@ -166,7 +166,7 @@ def evidence_routes(image_service: ImageService) -> APIRouter:
 
     @router.get("/report", summary="A fault report for an engineer")
     async def fault_report(exposure_id: ExposureId) -> FaultReport:
-        """Return plain text with the exposure, and with the place, the start and the numbers of each of its faults."""
+        """Return a description of an exposure's faults as plain text."""
         view = await archive.exposure(exposure_id)
         camera, day_obs = archive.camera.name, view.row.day_obs
         # The exposure's own summaries come last, so that the report has the verdict that its page shows.

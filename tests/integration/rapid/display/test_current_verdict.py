@@ -8,8 +8,9 @@ from playwright.sync_api import expect
 from pydantic import SecretStr
 
 from payloads.verdict.verdict import Verdict
+from rapid.display.settings import Tolerance
 from rapid.stores.nightlog.store import NightLog
-from tests.integration.rapid.display.stage import DAY_OBS, TOKEN
+from tests.integration.rapid.display.stage import DAY_OBS, TOKEN, serve_display
 from tests.integration.rapid.display.test_verdict_on_pages import gather
 from tests.unit.rapid.display.test_headline import blurred
 
@@ -69,6 +70,39 @@ def test_a_grade_fades_and_gives_its_age_while_exposures_wait(page, stage):
     gather(stage, GOOD)
     expect(page.locator("#verdict-currency")).to_be_empty()
     assert read_colour(page) == green
+
+
+def test_a_grade_fades_and_gives_its_age_without_a_connection(open_page, stage):
+    with serve_display(stage.settings) as url:
+        page = open_page(url, may_complain=True)
+        expose(stage, 1, GOOD)
+        expect(page.locator("#verdict .word")).to_have_text("Good")
+        green = read_colour(page)
+    expect(page.locator("#verdict-currency")).to_have_text(re.compile(r"No connection\. This verdict is \d+ s old"))
+    assert read_colour(page) != green
+
+
+def test_a_tile_out_of_tolerance_has_the_colour_of_the_banner(open_page, stage, serve):
+    tolerances = {"sky": Tolerance(high=0.1, reason="a dark sky", set_by="Ann", since="2026-11-01")}
+    page = open_page(serve(stage.settings.model_copy(update={"tolerances": tolerances})))
+    for seq_num, (verdict, text) in enumerate([(GOOD, "out of tolerance"), (blurred(), "✕ out of tolerance")], 1):
+        expose(stage, seq_num, verdict)
+        expect(page.locator("[data-tile=sky] .note")).to_have_text(text)
+        expect(page.locator("[data-tile=sky]")).to_have_attribute("data-state", "missed" if verdict is GOOD else "bad")
+
+
+def test_the_focal_plane_appears_only_with_an_odd_ccd_or_on_request(page, stage):
+    image = page.locator(".mosaic").bounding_box()
+    for seq_num, odd_fwhm in ((3, 0.85), (4, 1.3), (5, 0.8)):
+        stage.post(seq_num)
+        stage.finish(range(9), metrics=lambda ccd, _, odd=odd_fwhm: {"psf_fwhm_arcsec": odd if ccd == 4 else 0.8})
+        gather(stage, GOOD)
+        expect(page.locator("#seq")).to_have_text(f"00000{seq_num}")
+        expect(page.locator("#plane")).to_be_visible(visible=odd_fwhm > 1)
+        assert page.locator(".mosaic").bounding_box() == image
+
+    page.get_by_role("button", name="Focal plane").click()
+    expect(page.locator("#plane")).to_be_visible()
 
 
 def test_a_key_grades_the_exposure_and_no_check_is_claimed(page):

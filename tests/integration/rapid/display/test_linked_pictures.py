@@ -20,6 +20,7 @@ def shared_stage(shared_stage):
 def page(open_page, shared_url):
     page = open_page(shared_url)
     expect(page.locator("#mosaic img")).to_be_visible()
+    page.locator("#plane-open").click()
     return page
 
 

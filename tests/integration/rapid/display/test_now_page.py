@@ -60,7 +60,6 @@ def test_the_numbers_on_the_page_are_those_of_the_store(open_page, stage, url):
     sky = stored.metrics["sky_level_e_median"]
     expect(tile(page, "sky")).to_have_text(str(math.floor(sky + 0.5)))  # a browser rounds halves up
     expect(page.locator("[data-tile=mount]")).to_be_hidden()  # This metric is not measured in the test.
-    page.locator("#plane").focus()
     page.keyboard.press("d")
     result = next(r for r in stage.results.results(summary.exposure) if r.detector == stage.camera.witness_detector)
     page.keyboard.press("ArrowUp")
@@ -278,8 +277,7 @@ def test_every_mosaic_camera_is_drawn_from_its_definition(open_page, make_stage,
     read_plane_label(page, f"{len(detectors)} finished")
     expect(page.locator("#pipeline .value > span").first).to_have_text(f"{len(detectors)}/{len(detectors)}")
     witness = stage.camera.by_id[stage.camera.witness_detector]
-    page.locator("#plane").focus()
-    page.keyboard.press("ArrowRight")
+    page.keyboard.press("d")
     expect(page.locator(".tip")).to_contain_text(witness.name)
     page.keyboard.press("Enter")
     page.wait_for_url(f"**/exposure/{key.exposure_id}?detector={witness.id}")
@@ -341,6 +339,7 @@ def test_a_phone_shows_everything_in_one_column(open_page, stage, url):
     page = open_page(url, width=390, height=844)
     expect(tile(page, "seeing")).to_have_text("0.73")
     assert page.evaluate("document.documentElement.scrollWidth") <= 390
+    page.locator("#plane-open").click()
     plane = page.locator("#plane").bounding_box()
     assert plane is not None
     assert plane["width"] > 300

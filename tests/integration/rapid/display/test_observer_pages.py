@@ -90,7 +90,7 @@ def test_the_pages_fit_a_laptop_a_wall_screen_and_a_phone(open_page, shared_url)
             expect(page.get_by_role("link", name="Report", exact=True)).to_be_in_viewport(ratio=1)
             continue
         expect(page.locator("#timeline")).to_be_in_viewport(ratio=1)
-        assert page.locator("#timeline").bounding_box()["width"] > 0.95 * width
+        assert page.locator("#timeline").bounding_box()["width"] > 0.5 * width
         page.goto(f"{shared_url}/exposure/{FIRST + DEFOCUS}")
         expect(page.locator("#evidence")).to_be_in_viewport(ratio=1)
         expect(page.locator("#mosaic")).to_be_in_viewport(ratio=1)

@@ -122,13 +122,13 @@ def test_a_key_grades_the_outlined_star_and_undo_outlasts_the_page(open_page, st
 
 
 @pytest.mark.browser
-def test_a_phone_shows_cloud_the_limited_fwhm_and_the_whole_season(open_page, stage, serve):
+def test_a_phone_shows_cloud_the_measured_fwhm_and_the_whole_season(open_page, stage, serve):
     expose(stage, 13, 1.2, dimming=0.75, zenith_factor=0.8)
     page = open_page(f"{serve(stage.settings)}/night/{DAY_OBS}?view=stars", width=390, height=760)
     card = page.locator(f".star-card[data-id='{FIRST + 13}']")
     expect(card.locator("button")).to_have_attribute("data-light", "50 % light")
     page.locator("#limit-open").click()
-    expect(card.locator(".mark")).to_have_text("0.92″ zenith")  # It measures 1.15″ in LATISS's own pixel scale.
+    expect(card.locator(".mark")).to_have_text("1.15″")  # as measured, and not at the zenith
     page.locator("#nights summary").click()
     expect(page.locator("#season table")).to_be_in_viewport(ratio=1)
 

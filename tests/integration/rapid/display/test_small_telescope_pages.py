@@ -7,8 +7,9 @@ import pytest
 from playwright.sync_api import expect
 
 from payloads.verdict.models import CauseKind
+from payloads.verdict.verdict import Verdict
 from rapid.base.runtime.progress import Stage, StageReport
-from rapid.board.health.reports import put_reports
+from rapid.board.health.reports import Check, ProcessReport, put_report, put_reports
 from rapid.stores.results.imported import ImportedStore
 from rapid.stores.results.models import IMPORTED_PIPELINE
 from tests.integration.rapid.display.sample_night import write_bias, write_summary
@@ -54,6 +55,20 @@ def test_one_ccd_gets_few_pages_the_reason_on_a_phone_and_a_chart_of_its_problem
         assert httpx.get(f"{url}/{path}", timeout=TIMEOUT_S).is_success
 
 
+def test_a_grade_with_a_note_leaves_room_for_its_action(open_page, make_stage, serve):
+    stage = make_stage("LATISS")
+    verdict = Verdict(
+        judgement="good", reason="The best focus is at 11.931 mm.", advice="Set the focuser to 11.931 mm."
+    )
+    write_summary(stage, 1, metrics={}, verdict=verdict)
+    page = open_page(serve(stage.settings))
+    expect(page.locator("#verdict .word")).to_have_text("Good (with notes)")
+    for width in (1100, 1366, 1920):
+        page.set_viewport_size({"width": width, "height": 768})
+        page.wait_for_function("() => document.querySelector('.because').clientHeight >= 24")
+        expect(page.locator("#verdict .reason")).to_be_in_viewport(ratio=0.99)
+
+
 def test_one_ccd_has_the_image_of_a_calibration_in_place_of_a_focal_plane(open_page, make_stage, serve):
     stage = make_stage("LATISS")
     write_bias(stage, 1, is_bad=False)
@@ -95,3 +110,12 @@ def test_the_date_of_the_file_names_leads_to_their_night(stage, serve):
     write_cloudy_night(stage)
     response = httpx.get(f"{serve(stage.settings)}/night/20261121?sort=begin", timeout=TIMEOUT_S)
     assert response.headers["location"] == f"/night/{DAY_OBS}?sort=begin"
+
+
+def test_cluster_names_the_one_process_that_fails(open_page, stage, url):
+    for host, error in (("north", ""), ("south", "permission denied"), ("east", "")):
+        checks = {"products": Check(error=error, first_s=300.0, last_s=0.0)}
+        report = ProcessReport(process=f"worker-{host}", role="worker", host=host, checks=checks, ttl_s=600)
+        stage.board.execute(put_report, report)
+    page = open_page(f"{url}/cluster", width=1366, height=768)
+    expect(page.locator("#odd-processes")).to_have_text(re.compile(r"^The process worker-south on south [^.]*denied"))

@@ -78,7 +78,7 @@ def test_the_banner_gives_no_order_that_was_acknowledged(open_page, stage, url):
     expect(advice).to_be_empty()
 
     repeated = defocus(14, 61)  # The alert follows a moment later, or not at all if the exposure is Usable.
-    expect(notes).to_contain_text("Already acknowledged: “Move the camera hexapod by +61 µm.”")
+    expect(notes).to_contain_text("Already acknowledged: “Move the camera hexapod by +60 µm.”")
     raise_alerts(stage, repeated)
     expect(advice).to_be_empty()
 

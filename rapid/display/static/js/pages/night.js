@@ -56,10 +56,6 @@ const limits = new LimitBar(data.day_obs, {
   findLimit,
   onTrial: () => {
     timeline.showTrial(limits.trial && { ...limits.trial, rejected: limits.rejected });
-    if (visible().length !== $("#table thead tr")?.children.length) {
-      drawHead();
-      drawn = new Map();
-    }
     paint();
   },
 });
@@ -101,8 +97,7 @@ function remember() {
 // ---- table ----------------------------------------------------------------------------------------
 
 function visible() {
-  const keys = chosen.flatMap((key) => (limits.isOnFwhm && key === "psf_fwhm_arcsec_median" ? [key, "psf_fwhm_zenith_arcsec_median"] : key));
-  return [...new Set(keys)].map((key) => columns.find((column) => column.key === key)).filter(Boolean);
+  return chosen.map((key) => columns.find((column) => column.key === key)).filter(Boolean);
 }
 
 function drawHead() {

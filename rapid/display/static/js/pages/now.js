@@ -20,6 +20,7 @@ import { explainVerdict, insteadOf, markOutdated, showVerdict } from "../widgets
 import { currentHeadline } from "../shared/advice.js";
 import { withOverride } from "../shared/override.js";
 import { EvidencePanel } from "../widgets/evidence_panel.js";
+import { hasPattern } from "../widgets/field_map.js";
 import { NightTimeline } from "../widgets/night_timeline.js";
 import { isImported, markImported } from "../shared/imported.js";
 import { learnName } from "../shared/exposure_names.js";
@@ -54,6 +55,7 @@ let pictured = null; // name of the exposure in the picture
 let isStoryOld = false;
 let newestRow = (data.now.held ?? data.now.exposure)?.row; // what the page would show if it were live
 let lastInputMs = performance.now();
+let wantsPlane = new URLSearchParams(location.search).has("frame"); // whether the user has asked for the focal plane
 let kind = "mosaic"; // which mosaic is looked at
 
 const scaleBar = new ScaleBar($("#scale"));
@@ -63,6 +65,7 @@ const plane = new FocalPlane($("#plane"), camera, {
 });
 const menu = new MetricMenu($("#metric"), camera, (key) => {
   plane.setMetric(key);
+  offerPlane(true);
   drawLegend($("#legend"), shown?.detectors ?? [], key, plane.faults);
 });
 const frame = new PlaneFrame($("#plane-frames"), plane, {
@@ -179,6 +182,7 @@ function showTiles() {
 
 function isLeftOut(tile, row) {
   if (firstOf(row?.metrics, tile.keys) !== null) return false;
+  if (row?.version && !row.is_sky) return true;
   if (row?.is_spectrum && tile.id !== "seeing" && tile.id !== "transparency") return true;
   // Stars give the defocus only in some exposures. Its tile stays in the others, so that its neighbours do not move.
   if (tile.id === "focus") return !isMeasured(tile) && (isSingleCcd || !camera.has_hexapod || isImported(row));
@@ -281,6 +285,19 @@ function showPlane() {
   plane.setCells(cells);
   frame.show(shown?.row ?? null);
   drawLegend($("#legend"), cells, menu.key, plane.faults);
+  offerPlane();
+}
+
+/** A focal plane whose CCDs are all alike is shown only on request. */
+function offerPlane(isWanted = wantsPlane) {
+  const row = shown?.row;
+  const values = (shown?.detectors ?? []).filter((cell) => cell.pipeline === row.pipeline).map((cell) => cell.metrics[menu.key]);
+  const isSound = row?.version && !row.missing.length && !row.excluded.length && !row.not_read_out.length && !Object.keys(row.faults).length;
+  const isUniform = Boolean(isSound) && row.is_sky && !isSingleCcd && !isImported(row) && values.every(Number.isFinite) && !hasPattern(values);
+  wantsPlane = isWanted;
+  $("main").toggleAttribute("data-no-plane", isUniform && !wantsPlane);
+  $("#plane-open").hidden = !isUniform;
+  $("#plane-open").setAttribute("aria-pressed", String(wantsPlane));
 }
 
 /** Update everything for another exposure. */
@@ -348,6 +365,7 @@ function merge(update) {
   plane.faults = update.row.faults;
   plane.update(changed);
   drawLegend($("#legend"), shown.detectors, menu.key, plane.faults);
+  offerPlane();
   if (update.products) showMosaic();
   showHeader();
   showJudgement();
@@ -494,6 +512,7 @@ startShell({
     l: live,
     m: (event) => menu.next(event.shiftKey ? -1 : 1),
     d: () => {
+      offerPlane(true);
       plane.canvas.focus();
       plane.key(new KeyboardEvent("keydown", { key: "ArrowRight" }));
     },
@@ -501,6 +520,7 @@ startShell({
     "/": () => location.assign(`${$("#day").href}?focus=filter`),
   },
 });
+$("#plane-open").addEventListener("click", () => offerPlane(!wantsPlane));
 $("#live").addEventListener("click", live);
 for (const input of ["keydown", "pointerdown", "pointermove", "wheel"]) addEventListener(input, () => (lastInputMs = performance.now()), { capture: true, passive: true });
 setInterval(() => (!follows && performance.now() - lastInputMs > IDLE_MS ? live() : showBanner()), 1000);

@@ -66,6 +66,18 @@ export const listAcknowledged = (row) =>
 export const isOutdated = (row) => Boolean(row?.version) && !isAdviceCurrent(row);
 
 /**
+ * Return an action as it was acknowledged. A later exposure gives another number for the same move.
+ * @param {string} text
+ * @param {Headline} headline
+ */
+function quoteAcknowledged(text, { actions }) {
+  const action = actions.find((one) => one.text === text);
+  const orders = firingAlerts.flatMap((alert) => alert.acknowledged_orders);
+  const moves = orders.filter((order) => order.value !== null && order.code === action?.code);
+  return moves.at(-1)?.text ?? text;
+}
+
+/**
  * Return an exposure's headline, without the actions that are outdated. Acknowledged ones become a note.
  * @param {ExposureRow} row
  * @returns {Headline}
@@ -80,7 +92,8 @@ export function currentHeadline(row) {
     const action = past.find((advice) => advice && line.endsWith(advice)) ?? "";
     return line.slice(0, line.length - action.length).trim();
   };
-  const notes = (findAcknowledged(row) ? acknowledged : []).map((advice) => `Already acknowledged: “${advice}”`);
+  const texts = findAcknowledged(row) ? acknowledged : [];
+  const notes = texts.map((text) => `Already acknowledged: “${quoteAcknowledged(text, headline)}”`);
   const advice = past.includes(headline.advice) ? "" : headline.advice;
   return { ...headline, advice, also: [...notes, ...headline.also.map(dropAction)] };
 }

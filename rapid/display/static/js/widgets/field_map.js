@@ -57,6 +57,15 @@ function draw(cells, scale, canvas, format, faults) {
 const sortedValues = (cells) => cells.flatMap(({ value }) => (value === null ? [] : [value])).sort((a, b) => a - b);
 
 /**
+ * Return whether a map of some values would show more than noise.
+ * @param {number[]} values
+ */
+export function hasPattern(values) {
+  const sorted = [...values].sort((a, b) => a - b);
+  return sorted[sorted.length - 1] - sorted[0] > MIN_PATTERN * Math.abs(sorted[sorted.length >> 1]);
+}
+
+/**
  * Return the elements of a map with its colour bar and caption.
  * @param {ExposureRow} row
  * @param {"fwhm" | "transparency"} quantity
@@ -70,8 +79,8 @@ export async function makeFieldMap(row, quantity, { needsPattern = false } = {})
   const { cells, reference_id: referenceId } = map;
   const values = sortedValues(cells);
   const isFwhm = quantity === "fwhm";
-  const [min, median, max] = [values[0], values[values.length >> 1], values[values.length - 1]];
-  if (needsPattern && !(max - min > MIN_PATTERN * median)) return [];
+  const [min, max] = [values[0], values[values.length - 1]];
+  if (needsPattern && !hasPattern(values)) return [];
   if (!values.length) {
     const reason = isFwhm
       ? "There are too few stars for a map of the FWHM."

@@ -30,7 +30,6 @@ export class LimitBar {
   /** @type {?Limit} The limit on trial. */ trial = null;
   /** @type {Set<number>} The exposures that it would reject. */ rejected = new Set();
   /** The suggestion that the user has declined, as text. */ declined = "";
-  /** @type {string[]} The quantities that have an accepted limit. */ limited = [];
 
   /**
    * @param {number} dayObs
@@ -68,11 +67,6 @@ export class LimitBar {
       event.preventDefault();
       if (this.trial) this.send("POST", this.url, this.trial);
     });
-  }
-
-  /** Whether a limit on the FWHM is on trial or in force. It applies at the zenith, so the page must show that FWHM. */
-  get isOnFwhm() {
-    return [this.trial?.requirement, ...this.limited].includes("image_quality");
   }
 
   /** @param {?Limit} trial Null ends the trial. */
@@ -152,8 +146,6 @@ export class LimitBar {
       lines.push(el("p", { id: "limit-suggestion" }, text, review, button("No, thanks", decline)));
     }
     this.notes.replaceChildren(...lines);
-    this.limited = accepted.map((limit) => limit.requirement);
-    this.onTrial();
     if (this.trial) this.count.now();
   }
 }

@@ -27,15 +27,6 @@ function showTransparency(button, row) {
   button.dataset.light = transparency < MIN_CLEAR ? `${Math.round(100 * transparency)} % light` : "";
 }
 
-/**
- * @param {ExposureRow} row
- * @param {boolean} atZenith
- */
-function describeFwhm(row, atZenith) {
-  const checked = row.checks.image_quality?.value;
-  return atZenith && checked ? `${formatSize(checked)} zenith` : formatSize(fwhmOf(row));
-}
-
 export class StarGrid {
   /** @type {Map<number, HTMLElement>} */ cards = new Map();
   /** @type {Set<Element>} The cards in view that still lack their star. */ waiting = new Set();
@@ -62,8 +53,8 @@ export class StarGrid {
     return getComputedStyle(this.box).gridTemplateColumns.split(" ").length;
   }
 
-  /** @param {{rejected: Set<number>, isOnFwhm: boolean}} limits The observers' limits, and the one on trial. */
-  paint({ rejected, isOnFwhm }) {
+  /** @param {{rejected: Set<number>}} limits What the limit on trial would reject. */
+  paint({ rejected }) {
     if (this.box.hidden) return;
     const { rows, selected, cursor } = this.review;
     const sizes = rows.flatMap((row) => fwhmOf(row) ?? []).sort((a, b) => a - b);
@@ -78,7 +69,7 @@ export class StarGrid {
       card.toggleAttribute("data-rejected", rejected.has(row.exposure_id));
       button.setAttribute("aria-pressed", String(selected.has(row.exposure_id)));
       button.setAttribute("aria-label", `Select ${row.short_name}, ${word}`);
-      setText(caption, row.is_sky ? describeFwhm(row, isOnFwhm) : "");
+      setText(caption, row.is_sky ? formatSize(fwhmOf(row)) : "");
       showTransparency(button, row);
       if (row.is_sky && !isImported(row) && String(row.version) !== (card.dataset.version ?? "0")) {
         card.dataset.version = String(row.version);

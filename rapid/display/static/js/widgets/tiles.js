@@ -13,22 +13,17 @@ const REQUIREMENTS = { seeing: "image_quality", ellipticity: "ellipticity", tran
 const isLimitOf = (tile, { requirement }) => requirement === REQUIREMENTS[tile.id] || findMetricCheck({ [requirement]: true }, tile.keys);
 const SIGNS = { usable: "▲", bad: "✕" };
 
-/** Whether a number is within the verdict's limit, and within a site's own tolerance; null if neither says more. */
+/** What is wrong with a number, in the colour of the banner; null if nothing is. */
 export function stateOf(tile, value, row) {
   if (value === null) return null;
   const { headline } = row;
+  const grade = headline.so_far ?? headline.mark;
+  const inGrade = (text) => (SIGNS[grade] ? { state: grade, text: `${SIGNS[grade]} ${text}` } : { state: "missed", text });
   const missed = headline.missed.find((one) => isLimitOf(tile, one));
-  if (missed) {
-    const grade = headline.so_far ?? headline.mark; // A missed limit has the colour of the banner.
-    let text = isPercent(tile) ? missed.text.replace(/[\d.]+/, (limit) => shownValue(Number(limit), tile)) : missed.text;
-    if (missed.requirement === "image_quality" && row.checks.image_quality) text = `limit ${formatSizeLimit(toDelivered(row.checks.image_quality.limit, row))}`;
-    return SIGNS[grade] ? { state: grade, text: `${SIGNS[grade]} ${text}` } : { state: "missed", text };
-  }
-  if (tile.low !== null || tile.high !== null) {
-    const out = (tile.low !== null && value < tile.low) || (tile.high !== null && value > tile.high);
-    return out ? { state: "bad", text: "✕ out of tolerance" } : { state: "ok", text: "● ok" };
-  }
-  return tile.id === headline.cause && SIGNS[headline.mark] ? { state: headline.mark, text: `${SIGNS[headline.mark]} main cause` } : null;
+  if (missed?.requirement === "image_quality" && row.checks.image_quality) return inGrade(`limit ${formatSizeLimit(toDelivered(row.checks.image_quality.limit, row))}`);
+  if (missed) return inGrade(isPercent(tile) ? missed.text.replace(/[\d.]+/, (limit) => shownValue(Number(limit), tile)) : missed.text);
+  if ((tile.low !== null && value < tile.low) || (tile.high !== null && value > tile.high)) return inGrade("out of tolerance");
+  return tile.id === headline.cause && SIGNS[grade] ? inGrade("main cause") : null;
 }
 
 export function showTile(box, tile, row, goals) {
@@ -49,7 +44,7 @@ export function showTile(box, tile, row, goals) {
     if (judged) node.dataset.state = judged.state;
     else delete node.dataset.state;
   }
-  if (judged?.state === "ok" || (judged && tile.id === "mount")) notes.unshift(judged.text);
+  if (judged && tile.id === "mount") notes.unshift(judged.text);
   else if (judged) notes.splice(0, notes.length, judged.text);
   if (value === null) notes.unshift(!row ? "no exposure yet" : !(row.version || row.n_finished) ? "not processed yet" : row.headline.mark === "in_work" ? "not measured yet" : tile.needs && !row.is_spectrum && row.headline.mark !== "bad" ? `needs ${tile.needs}` : "not measured");
   if (value !== null && row.checks[REQUIREMENTS[tile.id]]?.value === null) notes.unshift("not checked");

@@ -62,7 +62,7 @@ const SMALLEST = 0.5;
 
 /** Make the text of the banner as small as needed: its height stays, so that nothing below ever moves. */
 function fit(box) {
-  shrink($(".say", box), (say) => say.offsetHeight <= box.clientHeight);
+  shrink($(".say", box), (say) => $(".word", say).getBoundingClientRect().height <= Math.min(box.clientHeight, say.clientHeight + 1) && say.scrollWidth <= say.clientWidth + 1);
   shrink($(".because", box), (text) => text.scrollHeight <= text.clientHeight + 1);
 }
 
