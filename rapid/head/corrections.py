@@ -101,7 +101,9 @@ class Corrections:
             for earlier in list(self._copies):
                 is_gone = not await asyncio.to_thread(self._is_there, earlier)
                 copy = self._copies.pop(earlier, None) if is_gone else None
-                if copy and copy.content and await asyncio.to_thread(self._is_there, copy.content):
+                if copy is None or copy.content is None:
+                    continue
+                if await asyncio.to_thread(self._is_there, copy.content):  # Both may be archived.
                     await arrivals.pending.put(copy)
             await asyncio.sleep(max(MIN_INTERVAL_S, (time.monotonic() - start_s) / MAX_BUSY_FRACTION))
 
