@@ -16,13 +16,11 @@ from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import DetectorRow
 from payloads.verdict.judge import judge_features
 from payloads.verdict.requirements import load_requirements
-from rapid.definitions.camera.store import load_camera
 from rapid.stores.results.models import DetectorResult, DetectorState, DetectorStatus
 from tests.support.ccd_faults import CHANGES, N_FIRST, Field
 from tests.support.records import make_summary
+from tests.unit.payloads.verdict.lsstcam_rows import CAMERA, INFO, SCIENCE
 
-CAMERA = load_camera("LSSTCam")
-SCIENCE = sorted(CAMERA.science_ids)
 VICTIM, PARTNER = 94, 40
 NOISE = 0.01
 UNMATCHED = {"n_astrometry_stars": 0} | dict.fromkeys(
@@ -95,7 +93,7 @@ def judge_recorded_night(recording: Path, field: Field) -> Iterator[tuple[str, d
             rows[VICTIM] = previous[VICTIM]
         previous = rows
 
-        info = recorded.info | {"ra_deg": 60.0 + 5.0 * number * (field is Field.CATALOGUED)}
+        info = INFO | {"ra_deg": 60.0 + 5.0 * number * (field is Field.CATALOGUED)}
         metrics = focal_plane_metrics({detector: row.metrics for detector, row in rows.items()})
         fields = {"metrics": metrics, "info": info, "control": {}, "detectors": detectors}
         summary = make_summary(number + 1).model_copy(update=fields)

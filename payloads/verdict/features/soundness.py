@@ -120,8 +120,7 @@ def _find_areas(detector: Detector, amp_names: Collection[str]) -> Mask:
 
 
 def _find_typical(values: Array, percent: float = 50.0) -> float:
-    finite = values[np.isfinite(values)]
-    return quantiles.percentiles(finite, percent)[0] if len(finite) else np.nan
+    return quantiles.percentiles(values, percent)[0]
 
 
 def _compare_with_median(values: Array) -> Array:
