@@ -9,8 +9,9 @@ Each folder has the raws of one camera, with any biases, darks and flats. A came
 is used; otherwise the camera is inferred. `rapid replay simulate --from` adds the faults, and `rapid judge` judges the
 folder with and without them. The loss is that of the effective exposure time, relative to the recorded frame.
 A fault in a frame that was already Bad is not counted, because the frame's own fault may rightly lead its verdict.
-For ``--ccds``, the first frames of each folder must be good ones of one field. With ``--recording``, the faults are also
-added to 189 copies of a result that `season_recording.py` records from a simulated CCD of LSSTCam.
+For ``--ccds``, the first frames of each folder must be good and equally long ones of one field.
+With ``--recording``, the faults are also added to 189 copies of a result that `season_recording.py` records
+from a simulated CCD of LSSTCam.
 """
 
 import argparse

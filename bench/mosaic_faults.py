@@ -8,7 +8,8 @@ import tempfile
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from datetime import date
-from itertools import product
+from itertools import groupby, product
+from operator import itemgetter
 from pathlib import Path
 from typing import Any
 
@@ -75,7 +76,7 @@ def judge_cut_night(frames: Sequence[fits.PrimaryHDU], shape: tuple[int, int], f
 
 def judge_nights(folders: Sequence[Path], recording: Path | None) -> Iterator[tuple[str, Night]]:
     """Yield each night with the row of the table in which it counts."""
-    for folder, shape, field in product(folders, MOSAICS, Field):
+    for shape, field, folder in product(MOSAICS, Field, folders):
         frames = list(filter(None, map(read_plain_image, sorted(folder.iterdir())[:N_FRAMES])))
         yield f"{shape[0] * shape[1]} | {field}", judge_cut_night(frames, shape, field)
     for field in (Field.CATALOGUED, Field.REPEATED) if recording else ():
@@ -100,14 +101,17 @@ def grade_night(night: Night) -> Iterator[bool]:
 
 def report_ccd_faults(folders: Sequence[Path], recording: Path | None, *, lists_mistakes: bool) -> None:
     """Print how often each change of a mosaic gets the right cause, and no wrong one."""
-    table = defaultdict(lambda: defaultdict(list))
-    for title, night in judge_nights(folders, recording):
-        for (change, verdict), is_right in zip(night, grade_night(night), strict=True):
-            table[title][change].append(is_right)
-            if lists_mistakes and not is_right:
-                kinds = [cause["kind"] for cause in verdict["causes"] if cause["is_significant"]]
-                print(f"{title} | {change}: {verdict['judgement']} {kinds}: {verdict['reason']}", flush=True)
-
+    mistakes = []
     print(f"| CCDs | Field | {' | '.join(CHANGES)} |\n|---|---|{'---|' * len(CHANGES)}")
-    for title, row in table.items():
-        print(f"| {title} | {' | '.join(f'{sum(row[change])} of {len(row[change])}' for change in CHANGES)} |")
+    for title, nights in groupby(judge_nights(folders, recording), key=itemgetter(0)):
+        row = defaultdict(list)
+        for _, night in nights:
+            for (change, verdict), is_right in zip(night, grade_night(night), strict=True):
+                row[change].append(is_right)
+                if not is_right:
+                    mistakes.append(f"{title} | {change}: {verdict['judgement']}: {verdict['reason']}")
+        counts = (f"{sum(row[change])} of {len(row[change])}" for change in CHANGES)
+        print(f"| {title} | {' | '.join(counts)} |", flush=True)
+
+    if lists_mistakes:
+        print("", *mistakes, sep="\n")

@@ -126,7 +126,8 @@ def restore_cut_donut(footprint: Footprint) -> RadialProfile | None:
     """Return the shape of a donut that the image's edges cut near its middle, by mirroring it; None for other sources."""
     is_inside = footprint.is_inside
     pads = [len(rows) * rows[[0, -1]].any(axis=1) for rows in (is_inside, is_inside.T)]
-    pixels, is_inside = (np.pad(plane, pads, "symmetric") for plane in (footprint.pixels, is_inside))
+    pixels = np.pad(footprint.pixels, pads, "symmetric")
+    is_inside = np.pad(is_inside, pads, "symmetric")
     profile = measure_radial_profile(replace(footprint, pixels=pixels, is_inside=is_inside))
 
     # A mirrored streak encloses a hole too, but covers little of its outline.

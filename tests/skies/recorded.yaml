@@ -303,7 +303,7 @@ night_etscorn_moon:
 night_focus_sweep:
   alerts: 0 too many
   as fractions: right
-  cut into CCDs: 'wrong: focus_test_573.fit, focus_test_576.fit'
+  cut into CCDs: right
   focus_test_570.fit: bad, should lead with focus|wide, should say focus
   focus_test_573.fit: bad
   focus_test_576.fit: bad
