@@ -147,7 +147,7 @@ def separation_deg(
     ra_deg: float, dec_deg: float, other_ra_deg: ArrayLike, other_dec_deg: ArrayLike
 ) -> NDArray[np.float64]:
     """Return the angular distances from one position to others."""
-    other_ra, other_dec = np.radians([other_ra_deg, other_dec_deg], dtype=np.float64)
+    other_ra, other_dec = np.radians(np.array([other_ra_deg, other_dec_deg], np.float64))
     return np.asarray(np.degrees(erfa.seps(math.radians(ra_deg), math.radians(dec_deg), other_ra, other_dec)))
 
 

@@ -92,9 +92,9 @@ def project(ra_deg: ArrayLike, dec_deg: ArrayLike, *, centre_ra_deg: float, cent
     points : ndarray of shape (n, 2), arcsec
         To the east and to the north; NaN for positions a quarter of the sky away or more.
     """
-    ra, dec = np.radians([ra_deg, dec_deg], dtype=np.float64)
+    ra, dec = np.radians(np.array([ra_deg, dec_deg], np.float64))
     east, north, status = erfa.ufunc.tpxes(ra, dec, math.radians(centre_ra_deg), math.radians(centre_dec_deg))
-    points = np.degrees(np.column_stack((east, north))) * 3600.0
+    points: CoordinateArray = np.degrees(np.column_stack((east, north))) * 3600.0
     points[np.flatnonzero(status)] = np.nan
     return points
 
