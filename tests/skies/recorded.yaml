@@ -3,7 +3,7 @@ allsky_lowell:
   003.fits.bz2: cannot_tell
   005.fits.bz2: good
   007.fits.bz2: cannot_tell
-  008.fits.bz2: good, should not say streak
+  008.fits.bz2: good
   012.fits.bz2: cannot_tell
   014.fits.bz2: cannot_tell
   016.fits.bz2: good
@@ -845,6 +845,13 @@ opd_calibrated:
   HD5980_V_2.fits: good
   HD5980_V_3.fits: good
   HD5980_V_4.fits: good
+  as fractions: right
+  cut into CCDs: right
+  turned: right
+  with a faint sky above a pedestal: right
+  with a higher bias: right
+  with few keys: right
+  without the sky: right
 prompt_crab:
   as fractions: right
   cut into CCDs: right
