@@ -77,6 +77,7 @@ class CalibrationStatistics:
         """
         image = frame.assembled("calib_stats")
         metrics_by_amp: dict[str, dict[str, Metric]] = {}
+        has_master_bias = "bias" in (*frame.applied, *frame.info.applied_calibs)
         for amp in frame.detector.amps:
             gain = 1.0 if frame.unit == "electron" else amp.gain
             box = (amp.trimmed.x0, amp.trimmed.y0, amp.trimmed.x1, amp.trimmed.y1)
@@ -86,7 +87,7 @@ class CalibrationStatistics:
             amp_metrics = metrics_by_amp[amp.name] = _amp_metrics(statistics, gain)
             image_type = frame.info.image_type
             # Without an overscan or a master bias, the mean includes the offset of the analogue-to-digital converter.
-            is_offset_removed = amp.has_overscan or "bias" in (*frame.applied, *frame.info.applied_calibs)
+            is_offset_removed = amp.has_overscan or has_master_bias
             if image_type is ImageType.BIAS:
                 error = statistics.standard_error if statistics else 0.0
                 amp_metrics["bias_mean_pull"] = (
@@ -119,7 +120,7 @@ class CalibrationStatistics:
         noise_e = frame.metrics["stdev_e"]
         if frame.info.image_type is ImageType.DARK and isinstance(noise_e, float) and noise_e:
             parts = [image]
-            if frame.metrics.get("includes_bias"):  # Each amplifier has its own level.
+            if not has_master_bias:  # Each amplifier has its own level, even after the overscan.
                 parts = [image[amp.trimmed.slices] for amp in frame.detector.amps]
             frame.metrics["lit_patch_sigma"] = max(map(measure_lit_patch, parts)) * frame.gain / noise_e
 

@@ -59,17 +59,18 @@ ROWS, COLUMNS = np.mgrid[0 : 1 : SHAPE[0] * 1j, 0 : 1 : SHAPE[1] * 1j]
     ids=["the image of a slit", "a spot", "a small spot", "nothing", "the glow of an amplifier", "a warm middle"],
 )
 def test_only_a_patch_within_a_dark_counts_as_light(light, is_patch):
-    frame = run_statistics(make_noise_image(2.0, 5.0) + light, ImageType.DARK, exposure_time_s=60.0)
+    frame = run_statistics(
+        make_noise_image(2.0, 5.0) + light, ImageType.DARK, exposure_time_s=60.0, applied_calibs=("bias",)
+    )
     assert (frame.metrics["lit_patch_sigma"] > 0.75) == is_patch
 
 
+@pytest.mark.parametrize("has_overscan", [False, True])
 @pytest.mark.parametrize("light", [0.0, 10.0])
-def test_the_bias_levels_of_amplifiers_neither_hide_nor_imitate_a_patch(light):
-    without_overscan = {"serial_overscan": None, "parallel_overscan": None}
+def test_the_bias_levels_of_amplifiers_neither_hide_nor_imitate_a_patch(light, has_overscan):
+    overscans = {} if has_overscan else {"serial_overscan": None, "parallel_overscan": None}
     boxes = [Box(x0=x, y0=0, width=200, height=400) for x in (0, 200, 400)]
-    amps = [
-        amp.model_copy(update=without_overscan | {"trimmed": box}) for amp, box in zip(CCD.amps, boxes, strict=False)
-    ]
+    amps = [amp.model_copy(update=overscans | {"trimmed": box}) for amp, box in zip(CCD.amps, boxes, strict=False)]
 
     image = np.random.default_rng(1).normal(np.repeat([400, 900, 500], 200), 5, (400, 600)).astype(np.float32)
     image[150:250, 330:470] += light
