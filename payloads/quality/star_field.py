@@ -26,6 +26,7 @@ from payloads.quality.streaks import Streaks, find_streaks
 from payloads.quality.telescope_motion import measure_displaced_flux, measure_telescope_motion
 from payloads.quality.trails import find_long_trails
 from payloads.quality.zero_point import PACKAGED_VALUES_PATH, load_reference_values
+from rapid.definitions.exposure.moving_target import SIDEREAL_ARCSEC_PER_S
 
 COUNT_METRICS = ("n_saturated_px", "n_bad_px", "n_sources", "n_stars", "n_star_like")
 """Metrics that are counts, and so scale with the number of rows."""
@@ -227,11 +228,13 @@ def _measure_appearance(quality: QualityResult, frame: Frame, scale_arcsec: floa
     streaks = Streaks() if frame.strips else find_streaks(overview, trail_angle_rad=morphology.trails.angle_rad)
     may_be_hit = quality.may_be_hits & (SIGMA_TO_FWHM * quality.stars.sigma_px < MAX_HIT_FWHM_PX)
     certain_stars = quality.stars.select(~may_be_hit)
-    if long_trails := find_long_trails(streaks.lines, certain_stars, overview, frame.assembled("quality")):
+    drift_px = SIDEREAL_ARCSEC_PER_S * (frame.info.exposure_time_s or math.inf) / scale_arcsec
+    image = frame.assembled("quality")
+    if long_trails := find_long_trails(streaks.lines, certain_stars, overview, image, drift_px=drift_px):
         morphology, streaks = replace(morphology, trails=long_trails), Streaks()
 
     metrics = morphology.to_metrics(scale_arcsec)
-    metrics |= measure_displaced_flux(quality, frame.assembled("quality"), mask, scale_arcsec=scale_arcsec)
+    metrics |= measure_displaced_flux(quality, image, mask, scale_arcsec=scale_arcsec)
     metrics |= measure_telescope_motion(sources, scale_arcsec=scale_arcsec, morphology=morphology, mask=mask)
 
     extended_fraction = measure_extended_fraction(overview, sky)

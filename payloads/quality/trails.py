@@ -109,7 +109,7 @@ def count_untrailed_sources(footprints: Iterable[Footprint], trails: Trails) -> 
 
 
 def find_long_trails(
-    streaks: Sequence[Line], stars: Stars, overview: CoarseImage | None, image: NDArray[np.float32]
+    streaks: Sequence[Line], stars: Stars, overview: CoarseImage | None, image: NDArray[np.float32], *, drift_px: float
 ) -> Trails | None:
     """Return the trails of stars that are too long to be traced; None if stars outnumber the parallel lines.
 
@@ -117,6 +117,8 @@ def find_long_trails(
     ----------
     stars
         The measured sources. A PSF star that is long, or lies on a line, is a bright spot of a trail and is not counted.
+    drift_px
+        Distance that the sky turns during the exposure; infinite if that is unknown.
     """
     is_point = stars.is_psf & (stars.major_px**2 < MIN_AXIS_RATIO * stars.sigma_px**2)
     points = (stars.x + 1j * stars.y)[is_point]
@@ -141,7 +143,8 @@ def find_long_trails(
     angle_rad = 0.5 * float(np.angle(phasors[group].sum())) % math.pi
     centres = np.array([lines[index].start + lines[index].span / 2 for index in group])
     extent_px = image.shape[int(abs(math.cos(angle_rad)) > abs(math.sin(angle_rad)))]
-    if _are_abreast(centres, angle_rad, length_px, extent_px=extent_px):
+    can_stars_cross = drift_px > extent_px
+    if _are_abreast(centres, angle_rad, length_px, extent_px=extent_px if can_stars_cross else math.inf):
         return Trails(fraction=0.0)
     return Trails(len(group), len(group) / (len(group) + n_stars), length_px, angle_rad=angle_rad)
 

@@ -163,6 +163,15 @@ def test_lines_that_begin_and_end_together_are_no_trails(camera, length_px, scat
     assert bool(frame.metrics["trail_fraction"]) == are_trails
 
 
+@pytest.mark.parametrize(("exposure_time_s", "are_trails"), [(2.0, False), (600.0, True)])
+def test_lines_across_the_image_are_trails_only_if_the_sky_has_turned_so_far(camera, exposure_time_s, are_trails):
+    lines = (draw_line((70 + 85 * n, -20), (73 + 85 * n, 620), 900, 2.0) for n in range(6))
+    frame = make_frame(expose(sum(lines)).astype(np.float32), exposure_time_s=exposure_time_s)
+    frame.camera, frame.detector = camera, camera.detectors[0]
+    ImageQuality(QualityConfig(use_astrometry_net=False, mode="photo")).run(frame)
+    assert bool(frame.metrics["trail_fraction"]) == are_trails
+
+
 def draw_donut(x, y):
     radius = np.hypot(X - x, Y - y)
     return cv2.GaussianBlur(2000.0 * ((radius > 12) & (radius < 35)), (0, 0), 1.5)
