@@ -168,7 +168,7 @@ def _write_raws(night: Any, out: Path, *, s3: str, cadence: float, threads: int,
     simulator = NightSimulator(night, sink, truth_dir=out / "truth", n_threads=threads, compress=not plain)
     sleep_event = threading.Event()
     try:
-        if night.with_catalogue:
+        if night.with_catalogue and any(exposure.sees_sky for exposure in simulator.exposures):
             _write_catalogue(simulator, out / "catalogue")
         for index, exposure in enumerate(simulator.exposures):
             if index and cadence:
