@@ -42,7 +42,8 @@ def explain_missing_calibs(results: ResultsStore, camera: Camera, *, now: dateti
     summaries = results.summaries(camera.name, day_obs=nights[0][0], limit=None)
     sequences = find_ungrouped_sequences(summaries, now=now)
     # Of the exposures that need a calib, the newest one of the sky comes last, and so decides whether it fits.
-    illuminated = [summary for summary in summaries if summary.image_type in {"flat", "science"}]
+    exposures = (summary for summary in summaries if not summary.is_build)
+    illuminated = [summary for summary in exposures if summary.image_type in {"flat", "science"}]
     illuminated.sort(key=lambda summary: (summary.image_type == "science", summary.exposure))
     illuminated_metadata = [summary.metadata for summary in illuminated]
     needed_calibs = {

@@ -11,10 +11,18 @@ from rapid.stores.results.models import ExposureSummary
 def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kinds: Iterable[str]) -> str:
     """Return the sentence. Only the newest exposure or master of each kind and filter counts, so a repetition mends it."""
     newest: dict[str, Verdict] = {}
+    names: dict[int, str] = {}
     fault_on_sky = ""
     for summary in sorted(summaries, key=lambda one: (one.exposure, one.is_build)):
         if summary.is_sky and summary.verdict:
             fault_on_sky = ". ".join(cause.text for cause in list_camera_faults(summary.verdict.causes_to_correct))
+
+        physical_filter = summary.metadata.physical_filter if summary.image_type == "flat" else None
+        name = " in ".join(filter(None, (summary.image_type, physical_filter)))
+        if summary.is_build and names.get(summary.exposure, name) != name:
+            continue  # The exposure's header was corrected after this build.
+        names[summary.exposure] = name
+
         # The exposures of a surprising series say more than its master, which agrees with them.
         is_telling = summary.pipeline.endswith(summary.image_type) and "calib_change" not in summary.metrics
         if (
@@ -23,8 +31,7 @@ def describe_readiness(summaries: Iterable[ExposureSummary], *, unconfirmed_kind
             and summary.verdict
             and not summary.purpose.is_experiment
         ):
-            physical_filter = summary.metadata.physical_filter if summary.image_type == "flat" else None
-            newest[" in ".join(filter(None, (summary.image_type, physical_filter)))] = summary.verdict
+            newest[name] = summary.verdict
     if not newest:
         return "No calibrations of this night show whether the camera is ready."
 

@@ -41,3 +41,10 @@ def test_only_flats_of_the_filter_are_counted(results, camera):
     lines = explain_missing_calibs(results, camera, now=LATER)
     assert "no flat in r: take 3 or more one after the other" in lines
     assert "no flat in i: take 3 or more one after the other; there are 2" in lines
+
+
+def test_the_build_of_flats_whose_filter_was_corrected_needs_no_flat(results, camera):
+    (corrected,), (mislabelled,) = make_summaries("l"), make_summaries("i")
+    results.put_summary(corrected)
+    results.put_summary(mislabelled.model_copy(update={"pipeline": "build_flat"}))
+    assert [line for line in explain_missing_calibs(results, camera, now=LATER) if "flat in i" in line] == []
