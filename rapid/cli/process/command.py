@@ -69,8 +69,10 @@ def process(
 
     The exit status is 1 if a raw could not be processed. Its JSON object then has "error" instead of results.
     """
+    from rapid.system.logs import configure_logs
     from rapid.worker.run import PipelineRunner, RawInput
 
+    configure_logs(format_="text", level="WARNING")  # By default, warnings would go among the results.
     runner = PipelineRunner(calibs_for=open_calibs(calibs) if calibs else None, needs_all_rows=write_images is not None)
     selected_pipeline = load_pipeline(pipeline) if pipeline else None
     if not camera or not Path(camera).is_file():
