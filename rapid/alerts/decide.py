@@ -376,7 +376,7 @@ def _make_problem(
         sentence = f"{rule.name.replace('_', ' ').capitalize()}: {rule.quantity} {state}{exposure_phrase}."
 
     is_recovering = rule.is_clear(unresolved_readings[-1].value)
-    advice = exposure.orders if exposure and rule.is_on_verdict else []
+    advice = exposure.orders if exposure and rule.with_actions else []
     if advice and exposure and not is_recovering and _is_superseded(exposure, exposures):
         sentence = recall_advice(sentence, join_actions(advice))
         advice = []

@@ -13,6 +13,7 @@
   episode_gap_s: 1860  # 30 min plus a 1 min margin, so that exposures exactly 30 min apart stay in one episode
   during: [observing, paused]
   message: "Cloud in {n} exposures. Exposure {exposure}: {detail}"
+  with_actions: true
 
 - name: lasting_loss
   description: It fires when eight exposures in a row are not Good because of wide or elongated stars, a bright sky, or a limit of the site.
@@ -26,6 +27,7 @@
   episode_gap_s: 1860
   during: [observing, paused]
   message: "A loss has lasted for {n} exposures. Exposure {exposure}: {detail}"
+  with_actions: true
 
 - name: bad_exposure
   description: It fires when an on-sky exposure is graded Bad.
@@ -38,6 +40,7 @@
   episode_gap_s: 1860
   during: [observing, paused]
   message: "Exposure {exposure}: {detail}"
+  with_actions: true
 
 - name: poor_exposures
   description: It fires when three exposures in a row are not Good, and at least one exposure since the problem began is Bad.
@@ -52,6 +55,7 @@
   episode_gap_s: 1860
   during: [observing, paused]
   message: "{n} poor exposures. Exposure {exposure}: {detail}"
+  with_actions: true
 
 - name: failed_calibration
   description: It fires when a bias, dark, flat or master calibration has failed its verification.
@@ -62,6 +66,7 @@
   expire_after_s: 1800
   severity: serious
   message: "The {subject} {exposure} has failed. {detail}"
+  with_actions: true
 
 - name: unconfirmed_calib
   description: >-
@@ -73,6 +78,7 @@
   episode_gap_s: 1860
   expire_after_s: 1800
   message: "{detail}"
+  with_actions: true
 
 - name: dead_amplifier
   description: It fires when a previously working amplifier stops working. The alert names it, and closes after 12 hours.

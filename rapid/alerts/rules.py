@@ -172,6 +172,11 @@ class AlertRule(FrozenModel):
         validation_alias=AliasChoices("action", "text"),
         description="Text that tells the observer what to do.",
     )
+    with_actions: bool | None = Field(
+        default=None,
+        validate_default=True,
+        description="Whether the alert has the actions of the exposure's verdict; by default if a formula's message has `{detail}`.",
+    )
     analysis: str | None = Field(default=None, description="Analysis to run at the start of each alert.")
     last_minutes: float = Field(default=30.0, ge=0.01, le=7 * 1440, description="Time span of the analysis.")
     settings: dict[str, Any] = Field(default_factory=dict, description="Settings of the analysis.")
@@ -235,6 +240,16 @@ class AlertRule(FrozenModel):
         has_limit = bool(_list_limits(info.data.get("when")))
         is_exempt = any(info.data.get(name) for name in ("until", "cooldown_s", "system", "image_types"))
         return DEFAULT_EPISODE_GAP_S if has_limit and not is_exempt else 0.0
+
+    @field_validator("with_actions")
+    @classmethod
+    def _default_actions(cls, with_actions: bool | None, info: ValidationInfo) -> bool:
+        has_formula = info.data.get("formula") is not None
+        if with_actions is None:
+            return has_formula and "{detail}" in info.data.get("message", "")
+        if with_actions and not has_formula:
+            raise ValueError("needs `formula`")
+        return with_actions
 
     @model_validator(mode="after")
     def _check_consistency(self) -> Self:
@@ -311,11 +326,6 @@ class AlertRule(FrozenModel):
                 for spelling in (name, split_metric_name(name)[0])
             )
         ]
-
-    @property
-    def is_on_verdict(self) -> bool:
-        """Whether its message tells the verdict of an exposure, and so has that verdict's actions."""
-        return bool(self.formula) and "detail" in PLACEHOLDER.findall(self.message)
 
     @property
     def quantity(self) -> str:

@@ -148,3 +148,24 @@ def test_the_closed_loop_after_a_filter_change_raises_no_alert(read, results, re
     watch = Watch(read("").alerts, results)
     watch.expose(make_defocus(60), reason=reason)
     assert len(watch.alerts) == n_alerts
+
+
+@pytest.mark.parametrize(
+    ("entry", "codes"),
+    [
+        ("name: bad_exposure, message: 'Look at {exposure}.'", ["move_hexapod"]),
+        ("name: bad_exposure, with_actions: false", []),
+        ("name: mine, formula: verdict, when: bad, message: 'Look at {exposure}.'", []),
+        (
+            "name: mine, formula: verdict, when: bad, message: 'Look at {exposure}.', with_actions: true",
+            ["move_hexapod"],
+        ),
+        ("name: mine, formula: verdict, when: bad, message: '{detail}'", ["move_hexapod"]),
+    ],
+)
+def test_a_rule_says_whether_its_alert_has_the_actions_of_the_verdict(read, results, entry, codes):
+    watch = Watch(read(f"alerts: [{{{entry}}}]").alerts[-1:], results)
+
+    watch.expose(make_defocus(60))
+
+    assert [order.code for order in watch.problem.orders] == codes
