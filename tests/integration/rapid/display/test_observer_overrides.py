@@ -22,6 +22,7 @@ def test_one_click_overrides_a_verdict_on_every_page_and_in_the_report(open_page
     page = open_page(url)
     page.evaluate("sessionStorage.setItem('rapid.token', 'long-secret'); sessionStorage.setItem('rapid.name', 'Ann')")
     page.locator("#observer button[data-mark=bad]").click()
+    expect(page.locator("dialog h1")).to_have_text("Exposure 000002 is overridden to Bad")
     page.locator("#why-text").fill("satellite trail")
     page.keyboard.press("Enter")
     expect(page.locator("dialog")).to_have_count(0)
@@ -57,7 +58,9 @@ def test_a_second_click_offers_to_retract_the_grade_instead_of_logging_it_again(
         page.get_by_role("dialog").get_by_role("button", name="Cancel").click()
 
     page.locator("#observer button[data-mark=bad][aria-pressed=true]").click()
-    page.get_by_role("dialog").get_by_role("button", name="Retract").click()
+    page.get_by_role("dialog", name="Retract the grade of exposure 000001?").get_by_role(
+        "button", name="Retract"
+    ).click()
 
     expect(page.locator("#observer span")).to_have_text("Your grade")
     log = httpx.get(f"{url}/api/log/20261120", params={"history": True}, timeout=TIMEOUT_S).json()

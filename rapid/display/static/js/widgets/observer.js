@@ -8,21 +8,21 @@ import { mountFaultReport } from "./verdict_actions.js";
 const WORDS = { good: "Good", usable: "Usable", bad: "Bad" };
 
 /** Ask for the reason of a correction; it is stored already, so that a closed dialog loses nothing. */
-function askWhy({ exposure_id, verdict, id }) {
+function askWhy({ exposure_id, verdict, id }, name) {
   const text = el("input", { id: "why-text", maxlength: 4000, placeholder: "satellite trail, clouds at the edge, …" });
   const save = async () => text.value.trim() && change("POST", "/api/log", { exposure_id, verdict, text: text.value, replaces: id });
-  askForChange({ title: `Overridden to ${WORDS[verdict]}`, note: "Your grade is saved. You can add a reason for the night log.", fields: [["Reason", text]], actions: [["Save", save]] });
+  askForChange({ title: `Exposure ${name} is overridden to ${WORDS[verdict]}`, note: "Your grade is saved. You can add a reason for the night log.", fields: [["Reason", text]], actions: [["Save", save]] });
 }
 
 /** Offer to retract all grades of an exposure. Return false if it has none, because a flag or an exclusion has set its grade. */
-async function offerRetraction(exposureId) {
+async function offerRetraction(exposureId, name) {
   const log = await getJSON(`/api/exposures/${exposureId}/log`);
   const entryIds = log.entries.filter((entry) => entry.verdict).map((entry) => entry.id);
   if (!entryIds.length) return false;
 
   const retract = () => change("POST", `/api/nights/${log.day_obs}/retractions`, { entry_ids: entryIds });
   const note = "The observers' grades of this exposure and their reasons then remain only in the history of the night log.";
-  askForChange({ title: "Retract the grade?", note, fields: [], actions: [["Retract", retract]] });
+  askForChange({ title: `Retract the grade of exposure ${name}?`, note, fields: [], actions: [["Retract", retract]] });
   return true;
 }
 
@@ -43,10 +43,10 @@ export function mountObserver(rowOf) {
     const row = rowOf();
     if (!verdict || !row) return;
     try {
-      if (button.getAttribute("aria-pressed") === "true" && (await offerRetraction(row.exposure_id))) return;
+      if (button.getAttribute("aria-pressed") === "true" && (await offerRetraction(row.exposure_id, row.short_name))) return;
       const entry = await change("POST", "/api/log", { exposure_id: row.exposure_id, verdict });
       if (rowOf()?.exposure_id === row.exposure_id) showObserver(row, { [row.exposure_id]: verdict });
-      if (entry.verdict !== entry.judged) askWhy(entry);
+      if (entry.verdict !== entry.judged) askWhy(entry, row.short_name);
     } catch (error) {
       if (error.status !== 401) tellRefusal(error); // With 401, the user has just closed the dialog to sign in.
     }
