@@ -1,6 +1,7 @@
 """The display shows a fault, holds still, and keeps track of who is looking at what."""
 
 import csv
+import re
 from datetime import UTC, datetime
 
 import httpx
@@ -165,3 +166,11 @@ def test_an_image_without_a_flat_says_so(open_page, stage, url, calibs, label):
     with page.expect_response(f"**/api/exposures/{FIRST + 12}/detectors/0"):
         page.goto(url)
     expect(page.locator("#kinds button").first).to_have_text(label)
+
+
+def test_a_tile_with_a_learned_limit_does_not_deny_it(open_page, stage, serve):
+    expose(stage, 13, 1.0, camera="mine")
+    page = open_page(serve(stage.settings))
+    expect(page.locator("#seq")).to_contain_text("13")
+    page.locator(".tile", has_text="Ellipticity").click()
+    expect(page.get_by_role("tooltip")).to_contain_text(re.compile(r"at most 0\.3\d*Until you set a limit"))
