@@ -101,8 +101,11 @@ def _describe_yield(digest: NightDigest) -> str:
     n_for_focus = len(digest.exposures) - len(exposures)
     counts = Counter(exposure.grade or Judgement.CANNOT_TELL for exposure in exposures)
     n_good, total = counts[Judgement.GOOD], pluralize(len(exposures), "exposure")
-    if n_good == len(exposures):
-        grades = f"all {total} were Good" if n_good > 1 else "its one exposure was Good"
+    if len(exposures) == 1:
+        (only,) = counts
+        grades = "its one exposure " + ("could not be judged" if only is Judgement.CANNOT_TELL else f"was {only.word}")
+    elif n_good == len(exposures):
+        grades = f"all {total} were Good"
     else:
         words = {Judgement.USABLE: "Usable", Judgement.BAD: "Bad", Judgement.CANNOT_TELL: "could not be judged"}
         others = [f"{counts[grade]} {word}" for grade, word in words.items() if counts[grade]]

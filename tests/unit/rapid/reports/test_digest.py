@@ -52,6 +52,14 @@ def test_three_sentences_give_the_yield_the_losses_and_the_conditions():
     assert times == [("M31", "r_57", 4, 1, 4), ("M33", "g_6", 1, 0, 0)]
 
 
+@pytest.mark.parametrize(
+    ("judgement", "words"), [(Judgement.BAD, "was Bad"), (Judgement.CANNOT_TELL, "could not be judged")]
+)
+def test_a_night_of_one_exposure_names_its_grade(judgement, words):
+    digest = digest_night(Night.of([expose(0, CLOUDS, judgement=judgement)]), ONE_CCD)
+    assert digest.sentences[0].endswith(f": its one exposure {words}.")
+
+
 def test_a_survey_is_added_up_by_program_and_band_and_focus_exposures_apart():
     night = [expose(n, program="deep" if n else "wide", object_name=f"field {n}") for n in range(3)]
     night.append(expose(3, program="wide").model_copy(update={"image_type": "focus"}))
