@@ -165,8 +165,10 @@ def _measure_depth(exposure: GradedExposure, typical_fwhm: float, darkest: float
     fwhm = exposure.fwhm or typical_fwhm
     # The verdict gives no credit for stars that are sharper than usual.
     graded = (exposure.effective_fraction or 0.0) / min(fwhm, exposure.usual_fwhm or typical_fwhm) ** 2
+    if not graded and exposure.grade in KEPT_GRADES:
+        graded = math.inf  # An observer has overruled the verdict's total loss, so only the measurements count.
 
-    # It also leaves out moonlight, and any loss on which the user has set a limit.
+    # The verdict also leaves out moonlight, and any loss on which the user has set a limit.
     measured = 1.0 / fwhm**2
     if exposure.transparency is not None:
         measured *= min(exposure.transparency, 1.0) ** 2

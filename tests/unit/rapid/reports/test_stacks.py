@@ -8,7 +8,8 @@ import pytest
 from typer.testing import CliRunner
 
 from payloads.night.stacks import plan_stacks
-from payloads.verdict.grades import LimitedQuantity
+from payloads.verdict.grades import Judgement, LimitedQuantity
+from payloads.verdict.verdict import Cause, Verdict
 from rapid.cli import app
 from rapid.cli.file_choice import ChosenFileList
 from rapid.cli.stack_folders import name_stacks
@@ -17,6 +18,7 @@ from rapid.reports.keepers import graded_exposures
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.observer_limits import ObserverLimitStore
 from rapid.stores.results.store import open_results
+from tests.unit.payloads.verdict.test_reference import make_summary_and_result
 from tests.unit.rapid.reports.test_season import FIRST, expose
 from tests.unit.rapid.stores.nightlog.test_hindsight import BAD, CAMERA, NOW, run_night
 
@@ -53,6 +55,20 @@ def test_what_an_observers_limit_rejects_adds_no_depth(data, tmp_path, monkeypat
         limits.accept(CAMERA, FIRST, LimitedQuantity.TRANSPARENCY, 0.9, author="observer", now=NOW)
     rejects = json.loads(run_night(tmp_path, "keep", "--rejects", "--json").stdout)
     assert [row["adds_depth"] for row in rejects] == [False] * 4
+
+
+@pytest.mark.parametrize("grade", [Judgement.GOOD, Judgement.USABLE])
+def test_a_total_loss_that_an_observer_keeps_is_weighed_by_its_measurements(tmp_path, keeper, grade):
+    summary, _ = make_summary_and_result(1)
+    cause = Cause(kind="wrong_field", text="Wrong field", cost=1.0, evidence=[{"what": "", "value": 1}])
+    with contextlib.closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+        results.put_summary(summary.model_copy(update={"verdict": Verdict(judgement=BAD, causes=(cause,))}))
+        NightLog(results.engine).grade(CAMERA, {summary.exposure: BAD}, grade, author="observer", now=NOW)
+    assert [row["weight"] for row in json.loads(run_night(tmp_path, "keep", "--json").stdout)] == [1.0]
+
+    hazy = keeper.model_copy(update={"exposure_id": 2, "grade": grade, "effective_fraction": 0.0, "transparency": 0.5})
+    rejected = hazy.model_copy(update={"exposure_id": 3, "grade": BAD})
+    assert list(plan_stacks([keeper, hazy, rejected]).weights.values()) == pytest.approx([1, 0.25, 0], abs=0.01)
 
 
 def test_the_list_of_rejects_says_which_have_worth(capfd):
