@@ -1,6 +1,6 @@
 """List the observer overrides with the measurements and limits behind the computed verdicts, for tuning the limits."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 
 from pydantic import Field
@@ -8,9 +8,9 @@ from pydantic import Field
 from payloads.verdict.verdict import Check, Judgement
 from rapid.base.text.tables import format_csv
 from rapid.documents import FrozenModel, from_attributes
+from rapid.judging.hindsight import Hindsight
 from rapid.stores.nightlog.models import LogEntry
 from rapid.stores.nightlog.night import select_main_pipeline_summaries
-from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.store import ResultsStore
 
 
@@ -32,35 +32,36 @@ class ObserverVerdict(FrozenModel):
 
 def observer_verdicts(
     results: ResultsStore,
-    camera: str,
+    entries: Iterable[LogEntry],
+    hindsights: Mapping[int, Hindsight],
     *,
-    day_obs: int | None = None,
     include_agreements: bool = False,
     run: str = "prompt",
 ) -> list[ObserverVerdict]:
-    """Return the observer overrides of a night or of all nights, oldest first.
+    """Return the observer overrides among some log entries, oldest exposure first.
 
     Parameters
     ----------
+    entries
+        The entries in force, in the order in which they were written.
+    hindsights
+        The hindsight of their nights, by observing day.
     include_agreements
         Also include the entries in which an observer agreed with the computed grade.
     """
-    newest_entries: dict[int, LogEntry] = {}
-    for entry in NightLog(results.engine).entries(camera, day_obs=day_obs, with_verdict=True):
-        if entry.exposure_id is not None:
-            newest_entries[entry.exposure_id] = entry
-    selected_entries = [entry for entry in newest_entries.values() if entry.is_override or include_agreements]
+    newest_entries = {entry.exposure_id or 0: entry for entry in entries if entry.verdict}
     return [
-        _add_computed_verdict(entry, results, camera, run)
-        for entry in sorted(selected_entries, key=lambda chosen_entry: chosen_entry.exposure_id or 0)
+        _add_computed_verdict(entry, results, hindsights[entry.day_obs], run)
+        for _, entry in sorted(newest_entries.items())
+        if entry.is_override or include_agreements
     ]
 
 
-def _add_computed_verdict(entry: LogEntry, results: ResultsStore, camera: str, run: str) -> ObserverVerdict:
-    exposure_id = entry.exposure_id or 0
+def _add_computed_verdict(entry: LogEntry, results: ResultsStore, hindsight: Hindsight, run: str) -> ObserverVerdict:
+    versions = results.summary_versions(entry.camera, entry.exposure_id or 0)
     # The newest versions must come last, because `select_main_pipeline_summaries` keeps the last summary of each pipeline.
-    versions = [summary for summary in reversed(results.summary_versions(camera, exposure_id)) if summary.run == run]
-    computed_verdict = next((summary.verdict for summary in select_main_pipeline_summaries(versions)), None)
+    summaries = select_main_pipeline_summaries(summary for summary in reversed(versions) if summary.run == run)
+    computed_verdict = hindsight.revise_one(summaries[0]).verdict if summaries else None
     return from_attributes(
         ObserverVerdict,
         entry,

@@ -106,7 +106,7 @@ def night_report(
         efficiency=compute_efficiency(camera, day_obs, night.sky),
         verdicts=night.verdicts,
         names={summary.exposure: name_exposure(summary.exposure, summary.info) for summary in night.exposures},
-        corrected=observer_verdicts(results, camera.name, day_obs=day_obs, run=run),
+        corrected=observer_verdicts(results, comments, {day_obs: hindsight}, run=run),
         fwhm_goal_arcsec=_read_fwhm_goal(camera, requirements),
         regraded=list_regraded(night, select_main_pipeline_summaries(stored_summaries)),
         hindsight_problem=hindsight.problem,

@@ -200,12 +200,19 @@ def list_overrides(
 
     Example: rapid night overrides --csv > overrides.csv
     """
+    from rapid.cli.night.settling import settle_nights
     from rapid.reports.corrections import observer_verdicts, verdicts_as_csv
-    from rapid.stores.results.named_exposures import read_short_names
+    from rapid.stores.nightlog.night import name_entries
+    from rapid.stores.nightlog.store import NightLog
 
     day_obs = day_obs and choose_night(stores, day_obs)
-    overrides = observer_verdicts(stores.results, stores.camera.name, day_obs=day_obs, include_agreements=accepted)
-    names = read_short_names(stores.results, stores.camera.name, (override.exposure_id for override in overrides))
+    entries = NightLog(stores.results.engine).entries(stores.camera.name, day_obs=day_obs, with_verdict=True)
+    names = {entry.exposure_id: entry.short_name for entry in name_entries(stores.results, entries)}
+
+    days = {entry.day_obs for entry in entries}
+    nights = settle_nights(stores, days)
+    hindsights = {day: nights.read_hindsight(day) for day in days}
+    overrides = observer_verdicts(stores.results, entries, hindsights, include_agreements=accepted)
     if as_csv:
         print(verdicts_as_csv(overrides), end="")
         return

@@ -7,6 +7,7 @@ import pytest
 from payloads.night.story import make_chapters
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Check, Judgement, Verdict
+from rapid.judging.hindsight import NO_HINDSIGHT
 from rapid.reports.corrections import observer_verdicts, verdicts_as_csv
 from rapid.reports.report import night_report
 from rapid.stores.nightlog.models import Flag, LogError
@@ -117,8 +118,8 @@ def test_observer_overrides_take_precedence_in_the_report_and_are_listed(tmp_pat
     assert {(item.cause, item.n_bad) for item in report.lost} == {("observers", 1), ("clouds", 1)}
     (corrected,) = report.corrected
     assert (corrected.judged, corrected.verdict, corrected.author) == (Judgement.BAD, Judgement.GOOD, "ann")
-    header, line = verdicts_as_csv(observer_verdicts(results, "LSSTCam")).splitlines()
+    header, line = verdicts_as_csv(report.corrected).splitlines()
     assert header.endswith("cause,reason,transparency,transparency_limit")
     assert line.endswith("'=thin clouds,clouds,,0.4,0.75")
-    assert len(observer_verdicts(results, "LSSTCam", day_obs=DAY, include_agreements=True)) == 2
+    assert len(observer_verdicts(results, report.comments, {DAY: NO_HINDSIGHT}, include_agreements=True)) == 2
     results.close()

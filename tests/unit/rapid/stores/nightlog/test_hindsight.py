@@ -1,6 +1,7 @@
 """The report and the list of raws to keep grade each exposure against the whole night; the stored verdicts stay."""
 
 import json
+from contextlib import closing
 from datetime import UTC, datetime
 
 import pytest
@@ -72,6 +73,25 @@ def test_a_night_that_begins_under_cloud_is_regraded(tmp_path):
     report = json.loads(run_night(tmp_path, "report", "--json").stdout)
     assert [(period["cause"], period["first"], period["last"]) for period in report["story"]] == [("clouds", 1, 1)]
     assert report["handover"]["min_transparency"]["value"] == pytest.approx(0.4, abs=0.03)
+
+
+def test_the_overrides_have_the_numbers_of_the_newest_processing_with_hindsight(tmp_path):
+    with closing(open_results(str(tmp_path / "results.sqlite"))) as results:
+        expose(results, 1, loss_mag=2.0)
+        summary, result = make_summary_and_result(1, loss_mag=1.0)
+        results.put_result(result)
+        summary.version = 2
+        summary.verdict = judge_summary(summary, results)
+        results.put_summary(summary)
+        for seq_num in (2, 3, 4):
+            expose(results, seq_num)
+        NightLog(results.engine).grade(CAMERA, {summary.exposure: BAD}, GOOD, author="ana", now=NOW)
+
+    (listed,) = json.loads(run_night(tmp_path, "overrides", "--json").stdout)
+    values = {check["requirement"]: check["value"] for check in listed["checks"]}
+    assert values["transparency"] == pytest.approx(0.4, abs=0.03)
+    assert json.loads(run_night(tmp_path, "report", "--json").stdout)["corrected"] == [listed]
+    assert "000001: Bad -> Good, ana" in run_night(tmp_path, "overrides").stdout
 
 
 def test_the_report_uses_the_sites_limits_and_shows_what_the_observers_saw(results, tmp_path, strict_limits):
