@@ -78,7 +78,7 @@ def render_handover(
     next_pattern
         The name of the CCD selection pattern that is set for the next exposure; empty if it is unknown.
     is_beside_log
-        Whether to leave out the transparency, which the report has.
+        Whether to leave out the night's notes, which the log has, and the transparency, which the report has.
     """
     template = _ENVIRONMENT.get_template("handover.html")
     return template.render(handover=handover, link_to=link_to, next_pattern=next_pattern, is_beside_log=is_beside_log)

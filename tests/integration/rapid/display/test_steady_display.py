@@ -147,13 +147,14 @@ def test_a_link_signs_in_an_open_tab_and_signing_out_forgets_the_name(open_page,
         page.get_by_role("button", name="Sign out").click()
 
 
-def test_the_notes_lead_the_handover_and_grades_without_one_are_folded(open_page, stage, url):
+def test_the_log_shows_a_note_once_and_grades_without_one_are_folded(open_page, stage, url):
     log, now = NightLog(stage.results.engine), datetime.now(UTC)
     log.grade("LATISS", {FIRST + 1: None}, Judgement.BAD, author="ann", now=now, text="The dome leaks.")
     log.grade("LATISS", dict.fromkeys(range(FIRST + 2, FIRST + 7)), Judgement.USABLE, author="ann", now=now)
     page = open_page(f"{url}/log/{DAY_OBS}")
-    expect(page.locator("#handover section").first).to_contain_text("The dome leaks.")
     expect(page.locator("#grades summary")).to_have_text("5 grades without a note")
+    assert page.locator("main").inner_text().count("The dome leaks.") == 1
+    expect(page.locator("#handover-notes")).to_contain_text("The notes of this night are in the log below.")
     expect(page.locator("#entries article:visible")).to_have_count(1)
 
 
