@@ -13,6 +13,7 @@ from payloads.night.exposures import begin_utc, measured_transparency
 from payloads.night.models import ReportModel
 from payloads.verdict.grades import Judgement
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.simulated_clock import ClockReading, list_clock_readings, to_night_time
 from rapid.stores.alerts.models import Alert, Resolution, Severity
@@ -21,7 +22,13 @@ from rapid.stores.alerts.store import AlertStore, start_of_observing_day
 from rapid.stores.exclusions.models import Exclusion
 from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.models import LogEntry
-from rapid.stores.nightlog.night import load_compact_exposure_summaries, select_main_pipeline_summaries
+from rapid.stores.nightlog.night import (
+    load_compact_exposure_summaries,
+    name_entries,
+    read_observer_grades,
+    select_main_pipeline_summaries,
+)
+from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import ExposureSummary
 from rapid.stores.results.store import ResultsStore
 
@@ -67,6 +74,9 @@ class Handover(ReportModel):
     earlier_alerts: list[Alert] = Field(
         default_factory=list, description="The unsolved alerts of earlier nights, until an exposure is Good."
     )
+    observer_grades: dict[int, Judgement] = Field(
+        default_factory=dict, description="The observers' grades of the exposures that alerts quote, by exposure id."
+    )
     exclusions: list[Exclusion] = Field(
         default_factory=list, description="The exclusions that applied during the night."
     )
@@ -93,7 +103,7 @@ class Handover(ReportModel):
         return to_night_time(time, self.clock_readings).strftime(pattern)
 
 
-def read_exclusions(
+def _read_exclusions(
     store: ExclusionStore, camera: Camera, day_obs: int, exposures: Sequence[ExposureSummary], *, now: datetime
 ) -> list[Exclusion]:
     """Return the exclusions that applied at some time of a night, oldest first.
@@ -119,7 +129,7 @@ def read_exclusions(
     ]
 
 
-def read_stops(
+def _read_stops(
     store: NightStateStore, camera: Camera, day_obs: int, exposures: Sequence[ExposureSummary], *, now: datetime
 ) -> list[NightStateChange]:
     """Return the pauses and the end of a night that have a reason, oldest first."""
@@ -134,25 +144,35 @@ def read_stops(
     ]
 
 
-def make_handover(
+def _read_quoted_grades(results: ResultsStore, camera: str, alerts: Sequence[Alert]) -> dict[int, Judgement]:
+    """Return the observers' grades of the exposures that some alerts quote."""
+    quoted = {alert.problem.exposure_id for alert in alerts if alert.problem.exposure_id}
+    grades: dict[int, Judgement] = {}
+    for day_obs in set(map(exposure_id_to_day_obs, quoted)):
+        grades |= read_observer_grades(results, camera, day_obs)[0]
+    return {exposure_id: grades[exposure_id] for exposure_id in quoted & grades.keys()}
+
+
+def read_handover(
+    results: ResultsStore,
     camera: Camera,
-    exposures: Sequence[ExposureSummary],
-    summaries: Sequence[ExposureSummary],
+    day_obs: int,
     *,
+    summaries: Sequence[ExposureSummary],
     alerts: Sequence[Alert],
-    exclusions: Sequence[Exclusion],
-    entries: Sequence[LogEntry],
-    stops: Sequence[NightStateChange] = (),
+    now: datetime,
+    earlier_alerts: Sequence[Alert] = (),
 ) -> Handover:
-    """Return the handover of a night.
+    """Return the handover of a night, without the notes of earlier nights.
 
     Parameters
     ----------
-    exposures
-        For each exposure, the summary of its main pipeline (usually the quick look), in order of time.
     summaries
         The summaries of all pipelines, because the wavefront metrics come from a pipeline of their own.
+    earlier_alerts
+        The alerts that earlier nights have left unsolved.
     """
+    exposures = select_main_pipeline_summaries(summaries)
     index_by_exposure = {summary.exposure: index for index, summary in enumerate(exposures)}
     sorted_summaries = sorted(
         (exposure_summary for exposure_summary in summaries if exposure_summary.exposure in index_by_exposure),
@@ -166,16 +186,17 @@ def make_handover(
     bracketed = [summary for summary in sorted_summaries if not summary.metrics.get("best_focus_outside_sweep")]
     best_focus_steps = _last_metric(bracketed, "best_focus_position")
     best_focus = best_focus_steps and best_focus_steps.model_copy(update={"value": best_focus_steps.value * unit_mm})
-    noted = {entry.exposure_id for entry in entries}
-    names = {summary.exposure: _name(summary) for summary in exposures if summary.exposure in noted}
+    notes = [entry for entry in NightLog(results.engine).entries(camera.name, day_obs=day_obs) if entry.text]
     return Handover(
         n_detectors=len(camera.detectors),
         n_imported=sum(summary.imported_from is not None for summary in exposures),
         open_alerts=[alert.as_shown() for alert in alerts if alert.is_open],
         unsolved_alerts=list_unsolved(alerts, exposures),
+        earlier_alerts=list(earlier_alerts),
+        observer_grades=_read_quoted_grades(results, camera.name, [*alerts, *earlier_alerts]),
         clock_readings=list_clock_readings(summary.info for summary in exposures),
-        exclusions=list(exclusions),
-        stops=list(stops),
+        exclusions=_read_exclusions(ExclusionStore(results.engine), camera, day_obs, exposures, now=now),
+        stops=_read_stops(NightStateStore(results.engine), camera, day_obs, exposures, now=now),
         patterns=_list_pattern_periods(exposures),
         focus_position_mm=_last(
             _measurements(sky_exposures, lambda summary: as_finite_float(summary.info.get("focus_z_mm")))
@@ -187,11 +208,7 @@ def make_handover(
         transparency=_last(transparencies),
         median_transparency=median(measurement.value for measurement in transparencies) if transparencies else None,
         min_transparency=min(transparencies, key=lambda measurement: measurement.value, default=None),
-        notes=[
-            entry.model_copy(update={"short_name": names.get(entry.exposure_id or 0, "")})
-            for entry in entries
-            if entry.text and entry.is_active
-        ],
+        notes=name_entries(results, notes),
     )
 
 

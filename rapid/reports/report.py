@@ -23,12 +23,10 @@ from rapid.documents import from_attributes
 from rapid.errors import ConfigurationError
 from rapid.judging.hindsight import Hindsight
 from rapid.reports.corrections import observer_verdicts
-from rapid.reports.handover import make_handover, read_exclusions, read_stops
+from rapid.reports.handover import read_handover
 from rapid.reports.report_models import FailureCount, MissingReport, NightReport, Regraded
 from rapid.stores.alerts.models import Alert
-from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.store import AlertStore
-from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.models import collect_flags
 from rapid.stores.nightlog.night import NOT_MISSING, Night, grade_night, load_compact_exposure_summaries
 from rapid.stores.nightlog.night import select_main_pipeline_summaries as select_main_pipeline_summaries
@@ -88,8 +86,6 @@ def night_report(
         if statistic.physical_filter is None and statistic is not all_filter_statistics[statistic.quantity]:
             statistic.physical_filter = "no filter"
     alerts = [_word_for_later(alert) for alert in AlertStore(results.engine).of_night(camera, day_obs)[::-1]]
-    exclusions = read_exclusions(ExclusionStore(results.engine), camera, day_obs, night.exposures, now=now)
-    stops = read_stops(NightStateStore(results.engine), camera, day_obs, night.exposures, now=now)
     return NightReport(
         **dict(digest),
         camera=camera.name,
@@ -111,9 +107,7 @@ def night_report(
         regraded=list_regraded(night, select_main_pipeline_summaries(stored_summaries)),
         hindsight_problem=hindsight.problem,
         alerts=alerts,
-        handover=make_handover(
-            camera, night.exposures, summaries, alerts=alerts, exclusions=exclusions, entries=comments, stops=stops
-        ),
+        handover=read_handover(results, camera, day_obs, summaries=summaries, alerts=alerts, now=now),
         counts=count_exposures(night.exposures),
         quality=quality_statistics,
         series=make_time_series(night.exposures, summaries),

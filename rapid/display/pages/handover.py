@@ -11,20 +11,10 @@ from rapid.display.live.archive import NightArchive
 from rapid.display.live.summaries import read_night_summaries
 from rapid.display.pages.routes import DayParameter, PageRenderer, page_router, read_day
 from rapid.errors import StoreError
-from rapid.reports.handover import (
-    MAX_EARLIER_NIGHTS,
-    Handover,
-    is_good_sky,
-    list_unsolved,
-    make_handover,
-    read_exclusions,
-    read_stops,
-)
+from rapid.reports.handover import MAX_EARLIER_NIGHTS, Handover, is_good_sky, list_unsolved, read_handover
 from rapid.reports.page import render_handover
 from rapid.stores.alerts.models import Alert
-from rapid.stores.alerts.night_state import NightStateStore
 from rapid.stores.alerts.store import AlertStore
-from rapid.stores.exclusions.store import ExclusionStore
 from rapid.stores.nightlog.models import LogEntry
 from rapid.stores.nightlog.night import name_entries, select_main_pipeline_summaries
 from rapid.stores.nightlog.store import NightLog
@@ -67,26 +57,25 @@ def handover_routes(archive: NightArchive, control_store: AsyncControlStore) -> 
     async def handover(day_obs: DayObs) -> Handover:
         """Return open alerts, exclusions, CCD selections, the last focus, the transparency and the observers' notes."""
         summaries = await read_night_summaries(reader, day_obs)
-        main_pipeline_summaries = select_main_pipeline_summaries(summaries)
+        earlier_alerts = await read_earlier_alerts(day_obs, select_main_pipeline_summaries(summaries))
 
-        def read_handover() -> Handover:
+        def read() -> Handover:
             now = datetime.now(UTC)
             alerts = alert_store.of_night(camera, day_obs)
             if day_obs == reader.night.day_obs:  # An alert of an earlier night may still be firing.
                 alerts = [*alert_store.list_firing(camera.name, now=now), *(one for one in alerts if not one.is_open)]
-            return make_handover(
+            return read_handover(
+                reader.results,
                 camera,
-                main_pipeline_summaries,
-                summaries,
+                day_obs,
+                summaries=summaries,
                 alerts=alerts,
-                exclusions=read_exclusions(ExclusionStore(engine), camera, day_obs, main_pipeline_summaries, now=now),
-                entries=NightLog(engine).entries(camera.name, day_obs=day_obs),
-                stops=read_stops(NightStateStore(engine), camera, day_obs, main_pipeline_summaries, now=now),
+                now=now,
+                earlier_alerts=earlier_alerts,
             )
 
-        state = await reader.query_results(read_handover)
-        alerts, notes = await read_earlier_alerts(day_obs, main_pipeline_summaries), await read_earlier_notes(day_obs)
-        return state.model_copy(update={"earlier_alerts": alerts, "earlier_notes": notes})
+        state = await reader.query_results(read)
+        return state.model_copy(update={"earlier_notes": await read_earlier_notes(day_obs)})
 
     async def read_next_ccd_selection() -> str:
         """Return the expression that selects which CCDs of the next exposure are processed first."""

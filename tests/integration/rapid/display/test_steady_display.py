@@ -175,3 +175,19 @@ def test_a_tile_with_a_learned_limit_does_not_deny_it(open_page, stage, serve):
     expect(page.locator("#seq")).to_contain_text("13")
     page.locator(".tile", has_text="Ellipticity").click()
     expect(page.get_by_role("tooltip")).to_contain_text(re.compile(r"at most 0\.3\d*Until you set a limit"))
+
+
+def test_the_handover_gives_the_observers_grade_of_an_exposure_that_an_alert_quotes(stage, serve):
+    expose(stage, 13, 2.3)
+    url = serve(stage.settings)
+    store, now = AlertStore(stage.results.engine), datetime.now(UTC)
+    store.reconcile("LATISS", [BAD.model_copy(update={"exposure_id": FIRST + 13})], now=now, day_obs=DAY_OBS)
+    assert "An observer has graded" not in httpx.get(f"{url}/handover/{DAY_OBS}").text
+
+    NightLog(stage.results.engine).grade("LATISS", {FIRST + 13: Judgement.BAD}, Judgement.USABLE, author="ann", now=now)
+    sentence = "An observer has graded this exposure Usable."
+    assert sentence in httpx.get(f"{url}/handover/{DAY_OBS}").text
+
+    store.reconcile("LATISS", [], now=now, resolutions={BAD.key: Resolution.NOT_OBSERVING})
+    for path in (f"/handover/{DAY_OBS}", f"/handover/{DAY_OBS + 1}", f"/night/{DAY_OBS}/report"):
+        assert sentence in httpx.get(url + path).text

@@ -8,7 +8,7 @@ from payloads.verdict.verdict import Cause, Evidence, NotMeasured, Verdict
 from rapid.alerts.exposures import AlertExposure
 from rapid.alerts.monitor import AlertMonitor
 from rapid.cli.status.advice import word_verdict
-from rapid.reports.handover import make_handover, read_unsolved
+from rapid.reports.handover import read_handover, read_unsolved
 from rapid.reports.page import render_handover
 from rapid.stores.alerts.night_state import NightState, NightStateChange
 from rapid.stores.alerts.store import AlertStore
@@ -28,6 +28,7 @@ class Watch:
     def __init__(self, rules, results):
         self.monitor = AlertMonitor(CAMERA, rules, now=START)
         self.store = AlertStore(results.engine)
+        self.results = results
         self.summaries = []
         self.now = START
 
@@ -59,7 +60,9 @@ class Watch:
         return self.store.get(CAMERA.name, 1).as_shown().problem
 
     def hand_over(self):
-        handover = make_handover(CAMERA, self.summaries, self.summaries, alerts=self.alerts, exclusions=[], entries=[])
+        handover = read_handover(
+            self.results, CAMERA, 20251120, summaries=self.summaries, alerts=self.alerts, now=self.now
+        )
         return render_handover(handover, link_to=None)
 
 
@@ -130,6 +133,13 @@ def test_a_fault_that_returns_while_its_alert_recovers_has_a_new_order(watch, fo
 
     watch.expose(make_defocus(61), focus_z_mm=focus_z_mm)
     assert bool(watch.problem.action) is is_new
+
+
+def test_the_handover_says_that_an_alert_is_recovering(watch):
+    assert "Recovering." not in watch.hand_over()
+
+    watch.expose(Verdict(judgement="good"))
+    assert "Recovering." in watch.hand_over()
 
 
 def test_ending_the_night_keeps_an_unsolved_problem_in_the_handover(watch):
