@@ -28,7 +28,7 @@ from rapid.reports.report_models import FailureCount, MissingReport, NightReport
 from rapid.stores.alerts.models import Alert
 from rapid.stores.alerts.store import AlertStore
 from rapid.stores.nightlog.models import collect_flags
-from rapid.stores.nightlog.night import NOT_MISSING, Night, grade_night, load_compact_exposure_summaries
+from rapid.stores.nightlog.night import NOT_MISSING, Night, grade_night, load_compact_exposure_summaries, name_entries
 from rapid.stores.nightlog.night import select_main_pipeline_summaries as select_main_pipeline_summaries
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import CalibRecord, DetectorState, ExposureSummary, QuarantineRecord
@@ -70,7 +70,7 @@ def night_report(
     summaries = [_with_transparency(summary) for summary in hindsight.revise(stored_summaries)]
     failures = results.failures(camera.name, day_obs=day_obs, limit=None)
     quarantined_raws = [raw for raw in results.quarantined(camera.name, limit=None) if _night_of_raw(raw) == day_obs]
-    comments = NightLog(results.engine).entries(camera.name, day_obs=day_obs)
+    comments = name_entries(results, NightLog(results.engine).entries(camera.name, day_obs=day_obs))
     nearby_calibs = results.calibs(camera.name, state=None, near_night=day_obs)
     calibs = [calib for calib in nearby_calibs if _night_of_calib(calib) == day_obs]
     night = grade_night(results, camera.name, day_obs, summaries)

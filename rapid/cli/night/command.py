@@ -122,9 +122,10 @@ def log(
     else:
         for entry in entries:
             flag = "".join(f" [{mark.value}]" for mark in (entry.flag, entry.verdict) if mark)
-            print(
-                f"{entry.created_at:%H:%M:%S} {entry.short_name or 'night '} {one_line(entry.author)}{flag}: {one_line(entry.text)}"
-            )
+            subject = entry.short_name or "night "
+            if entry.lacks_results:
+                subject += " (no results yet; check the number)"
+            print(f"{entry.created_at:%H:%M:%S} {subject} {one_line(entry.author)}{flag}: {one_line(entry.text)}")
         if not entries:
             print(f"the log of {day_obs} is empty")
 

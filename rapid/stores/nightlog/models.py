@@ -48,6 +48,11 @@ class LogEntry(FrozenModel):
     short_name: str = Field(
         default="", exclude_if=lambda name: not name, description="What people call the exposure; it is not stored."
     )
+    lacks_results: bool = Field(
+        default=False,
+        exclude_if=lambda lacks: not lacks,
+        description="Whether the exposure has no results, because it is still to come or its id is wrong. It is not stored.",
+    )
     author: str
     created_at: datetime = Field(description="UTC.")
     text: str = ""

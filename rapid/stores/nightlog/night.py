@@ -12,13 +12,13 @@ from payloads.night.quality import get_reported_metrics
 from payloads.verdict.verdict import Judgement
 from rapid.base.text.people import name_person
 from rapid.definitions.exposure.ids import chronological_key
+from rapid.definitions.exposure.names import short_name_exposure
 from rapid.definitions.exposure.processed_files import repeats_light
 from rapid.definitions.pipeline.store import main_pipeline
 from rapid.stores.exclusions.bad_exposures import BadExposureStore
 from rapid.stores.nightlog.models import LogEntry, collect_overrides
 from rapid.stores.nightlog.store import NightLog
 from rapid.stores.results.models import DetectorState, DetectorStatus, ExposureSummary
-from rapid.stores.results.named_exposures import read_short_names
 from rapid.stores.results.night import iter_summaries
 from rapid.stores.results.store import ResultsStore
 
@@ -64,10 +64,14 @@ def read_observer_grades(
 
 
 def name_entries(results: ResultsStore, entries: Sequence[LogEntry]) -> list[LogEntry]:
-    """Return the log entries of one camera with the names of their exposures."""
-    exposure_ids = [entry.exposure_id for entry in entries if entry.exposure_id is not None]
-    names = read_short_names(results, entries[0].camera, exposure_ids) if exposure_ids else {}
-    return [entry.model_copy(update={"short_name": names.get(entry.exposure_id or 0, "")}) for entry in entries]
+    """Return the log entries of one camera with the names of their exposures, and say which exposures lack results."""
+    updates: dict[int | None, dict[str, str | bool]] = {None: {}}
+    for entry in entries:
+        if entry.exposure_id is not None and entry.exposure_id not in updates:
+            versions = results.summary_versions(entry.camera, entry.exposure_id)
+            name = short_name_exposure(entry.exposure_id, versions[0].info if versions else {})
+            updates[entry.exposure_id] = {"short_name": name, "lacks_results": not versions}
+    return [entry.model_copy(update=updates[entry.exposure_id]) for entry in entries]
 
 
 def select_main_pipeline_summaries(summaries: Iterable[ExposureSummary]) -> list[ExposureSummary]:

@@ -2,14 +2,14 @@
 
 import os
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path, PurePath
 
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.identifier_parsing import parse_day
-from rapid.definitions.exposure.names import has_real_seq_num, name_exposure, short_name_exposure, strip_raw_ending
+from rapid.definitions.exposure.names import has_real_seq_num, name_exposure, strip_raw_ending
 from rapid.definitions.exposure.naming import parse_raw_name
 from rapid.definitions.exposure.times import date_to_day_obs, last_night, tai_to_utc
 from rapid.errors import RefusedError
@@ -160,15 +160,6 @@ def _match_end(exposures: Sequence[ExposureSummary], name: str) -> list[Exposure
     if not end or (end == name and len(name) < MIN_NAME_END_LENGTH):
         return []
     return [one for one in exposures if (one.metadata.file_name or "").casefold().endswith(end.casefold())]
-
-
-def read_short_names(results: ResultsStore, camera: str, exposure_ids: Iterable[int]) -> dict[int, str]:
-    """Return the short name of each exposure, by its id. One without results is called by its sequence number."""
-    versions = ((exposure_id, results.summary_versions(camera, exposure_id)) for exposure_id in set(exposure_ids))
-    return {
-        exposure_id: short_name_exposure(exposure_id, summaries[0].info if summaries else {})
-        for exposure_id, summaries in versions
-    }
 
 
 def find_night_of_date(results: ResultsStore, camera: str, day: int) -> int | None:

@@ -191,3 +191,21 @@ def test_the_handover_gives_the_observers_grade_of_an_exposure_that_an_alert_quo
     store.reconcile("LATISS", [], now=now, resolutions={BAD.key: Resolution.NOT_OBSERVING})
     for path in (f"/handover/{DAY_OBS}", f"/handover/{DAY_OBS + 1}", f"/night/{DAY_OBS}/report"):
         assert sentence in httpx.get(url + path).text
+
+
+def test_a_note_on_an_exposure_without_results_has_a_warning_until_they_come(open_page, stage, url):
+    NightLog(stage.results.engine).write(
+        "LATISS", DAY_OBS, author="ann", now=datetime.now(UTC), exposure_id=FIRST + 12, text="Known."
+    )
+    body, headers = {"exposure_id": FIRST + 13, "text": "Early.", "force": True}, {"Authorization": f"Bearer {TOKEN}"}
+    httpx.post(f"{url}/api/log", json=body, headers=headers).raise_for_status()
+    warning = "no results yet; check the number"
+    page = open_page(f"{url}/log/{DAY_OBS}")
+    expect(page.locator("#entries article", has_text=warning)).to_have_text([re.compile("Early")])
+    for path in (f"/handover/{DAY_OBS + 1}", f"/night/{DAY_OBS}/report"):
+        assert warning in httpx.get(url + path).text
+
+    stage.post(13)
+    stage.finish([0])
+    gather(stage, Verdict(judgement="good"))
+    expect(page.locator("#entries")).not_to_contain_text(warning)

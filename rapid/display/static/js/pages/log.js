@@ -10,6 +10,7 @@ const data = boot();
 const followsNow = !/\d{4}-?\d\d-?\d\d/.test(location.pathname);
 let dayObs = data.day_obs;
 let withHistory = false;
+let awaited = []; // The exposures that have an entry, but no results.
 
 /** Show the newest night, but stay at the former one while the user writes an entry for it. */
 async function followNight() {
@@ -36,6 +37,7 @@ async function load() {
   }
   for (const [id, url] of [["csv", `/api/log/${dayObs}/csv`], ["json", `/api/log/${dayObs}`], ["report", `/night/${dayObs}/report`]]) $(`#${id}`).href = below(url);
   const { entries, flags } = await getJSON(`/api/log/${dayObs}?history=${withHistory}`);
+  awaited = entries.filter((entry) => entry.lacks_results).map((entry) => entry.exposure_id);
   const nFlags = Object.keys(flags).length;
   setText($("#n-entries"), `${entries.length} ${entries.length === 1 ? "entry" : "entries"}${nFlags ? `, ${nFlags} flagged` : ""}`);
   $("#entries").replaceChildren(...(entries.length ? listEntries([...entries].reverse()) : [el("p", { class: "dim" }, "No entries for this night yet.")]));
@@ -67,6 +69,7 @@ const live = startLive({
     exclusions: loadHandover,
     exposures: ({ exposures }) => {
       if (followsNow && exposures.some(({ row }) => row.day_obs > dayObs)) live.later();
+      else if (exposures.some(({ row }) => row.version && awaited.includes(row.exposure_id))) live.later();
       else if (exposures.some((update) => update.products)) loadHandover();
     },
   },

@@ -25,6 +25,7 @@ export function entryOf(entry, { withExposure = true } = {}) {
   } }, "Retract");
   return el("article", { class: "entry", "data-id": entry.id, "data-gone": gone },
     el("header", {}, el("b", {}, namePerson(entry.author)), el("span", { class: "dim" }, `${clock(utcMs(entry.created_at))} UTC`), withExposure ? where : null,
+      withExposure && entry.lacks_results ? el("span", { class: "warning" }, "▲ no results yet; check the number") : null,
       entry.flag ? el("span", { class: "flag", "data-flag": entry.flag }, entry.flag === "none" ? "flag removed" : entry.flag) : null,
       entry.verdict ? el("span", { class: "mark", "data-mark": entry.verdict }, entry.verdict === entry.judged ? "verdict confirmed" : `overridden to ${entry.verdict}`) : null,
       gone ? el("span", { class: "dim" }, `retracted by ${namePerson(entry.retracted_by)}`) : back),

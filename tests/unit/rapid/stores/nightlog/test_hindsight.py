@@ -134,6 +134,13 @@ def test_an_override_wins_and_an_exposure_without_features_keeps_its_verdict(res
     assert read_grades()[1] == (GOOD, False)
 
 
+def test_the_printed_log_warns_of_an_exposure_without_results(results, tmp_path):
+    for exposure_id in (None, 2026112000003, 2026112000099):
+        NightLog(results.engine).write(CAMERA, DAY_OBS, author="ana", now=NOW, exposure_id=exposure_id, text="Wind.")
+    lines = run_night(tmp_path, "log").stdout.splitlines()
+    assert ["(no results yet; check the number)" in line for line in lines] == [False, False, True]
+
+
 def test_forgetting_a_night_does_not_make_its_cloudy_exposure_good(results):
     expose(results, 4, loss_mag=1.0)
     LearnedStore(results.engine, CAMERA).forget_night(DAY_OBS, author="ana", now=NOW)
