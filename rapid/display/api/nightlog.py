@@ -79,14 +79,17 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
         event_data = {"what": action, "id": entry.id, "day_obs": entry.day_obs, "exposure_id": entry.exposure_id}
         await reader.announce(EventKind.LOG_CHANGED, "log", event_data)
 
+    def make_view(day_obs: int, entries: list[LogEntry]) -> NightLogView:
+        grades, _ = read_observer_grades(results, camera, day_obs)
+        named = name_entries(results, entries)
+        return NightLogView(day_obs=day_obs, entries=named, flags=collect_flags(entries), verdicts=grades)
+
     @router.get("/api/log/{day_obs}", summary="The night log")
     async def night_log(day_obs: DayObs, history: IncludeHistory = False) -> NightLogView:
         """Return comments and flags of a night, and the current flag of each exposure."""
-        entries = await reader.query_results(
-            lambda: name_entries(results, store.entries(camera, day_obs=day_obs, history=history))
+        return await reader.query_results(
+            lambda: make_view(day_obs, store.entries(camera, day_obs=day_obs, history=history))
         )
-        grades, _ = await reader.query_results(lambda: read_observer_grades(results, camera, day_obs))
-        return NightLogView(day_obs=day_obs, entries=entries, flags=collect_flags(entries), verdicts=grades)
 
     @router.get("/api/log/{day_obs}/csv", summary="The night log as CSV", response_class=Response)
     async def night_log_csv(day_obs: DayObs) -> Response:
@@ -98,13 +101,12 @@ def log_routes(archive: NightArchive, known_exposures: ExposureLookup) -> APIRou
     @router.get("/api/exposures/{exposure_id}/log", summary="The night log of an exposure")
     async def exposure_log(exposure_id: ExposureId, history: IncludeHistory = False) -> NightLogView:
         """Return comments and flags of an exposure."""
-        entries = await reader.query_results(
-            lambda: name_entries(results, store.entries(camera, exposure_id=exposure_id, history=history))
-        )
         day_obs = exposure_id_to_day_obs(exposure_id)
-        grades, _ = await reader.query_results(lambda: read_observer_grades(results, camera, day_obs))
-        grades = {exposure_id: grades[exposure_id]} if exposure_id in grades else {}
-        return NightLogView(day_obs=day_obs, entries=entries, flags=collect_flags(entries), verdicts=grades)
+        view = await reader.query_results(
+            lambda: make_view(day_obs, store.entries(camera, exposure_id=exposure_id, history=history))
+        )
+        view.verdicts = {exposure_id: view.verdicts[exposure_id]} if exposure_id in view.verdicts else {}
+        return view
 
     @router.post("/api/log", status_code=201, summary="Write a comment, set a flag")
     async def write(request: LogRequest, user: Author) -> LogEntry:

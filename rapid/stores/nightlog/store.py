@@ -65,9 +65,9 @@ class NightLog(SqlStore):
         }
         with self._begin("cannot write to the night log") as connection:
             if replaces is not None:
-                self._retract(
-                    connection, camera, replaces, by=author, now=now, replacement_for=exposure_id, is_replaced=True
-                )
+                replaced = self._retract(connection, camera, replaces, by=author, now=now)
+                if replaced.exposure != exposure_id:
+                    raise LogError("replaces", f"entry {replaces} belongs to another exposure")
             entry_id = add_row(connection, night_log, row)
             _mark_nights(connection, camera, [entry_id])
         return self.get(camera, entry_id)
@@ -170,16 +170,7 @@ class NightLog(SqlStore):
         return [_row_to_entry(row) for row in self._fetch(statement)]
 
     @staticmethod
-    def _retract(
-        connection: sa.Connection,
-        camera: str,
-        entry_id: int,
-        *,
-        by: str,
-        now: datetime,
-        replacement_for: int | None = None,
-        is_replaced: bool = False,
-    ) -> None:
+    def _retract(connection: sa.Connection, camera: str, entry_id: int, *, by: str, now: datetime) -> sa.Row[Any]:
         # One statement checks and changes the entry: if two people click at once, the second one gets an error.
         changed = connection.execute(_make_retraction(camera, [entry_id], by=by, now=now))
         row = connection.execute(sa.select(night_log).filter_by(camera=camera, id=entry_id)).one_or_none()
@@ -187,9 +178,8 @@ class NightLog(SqlStore):
             raise NotFoundError("log entry", entry_id)
         if changed.rowcount != 1:
             raise RetractedAlreadyError(f"{row.retracted_by} has already retracted or replaced this entry")
-        if is_replaced and row.exposure != replacement_for:
-            raise LogError("replaces", f"entry {entry_id} belongs to another exposure")
         _mark_nights(connection, camera, [entry_id])
+        return row
 
 
 def _mark_nights(connection: sa.Connection, camera: str, entry_ids: list[int]) -> None:
