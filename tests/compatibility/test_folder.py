@@ -45,8 +45,14 @@ from tests.support.waiting import TIMEOUT_S, wait_until
 MIRRORED_COMMITS = ("e761e73", "2e0fdabf")
 """These commits stored mirrored sky positions."""
 
-CHANGED_BY_HINDSIGHT = {"4b31ace8": [f" /api/nights/{DAY_OBS} exposures 2 checks effective_time value"]}
-"""The night's first exposure of the sky had nothing to be compared with at the time. The table now compares it."""
+CHANGED_BY_HINDSIGHT = {
+    "4b31ace8": [
+        f" /api/nights/{DAY_OBS} exposures 2 checks effective_time value",
+        f" /api/nights/{DAY_OBS}/report corrected 0 checks 3 value",
+        f" rapid night report {DAY_OBS} --json corrected 0 checks 3 value",
+    ]
+}
+"""The night's first exposure of the sky had nothing to be compared with at the time. The table and the overrides now compare it."""
 
 FIRST_LATER = DAY_OBS * 100_000 + 12
 VERDICT_WORDS = ("judgement", "reason", "advice")
