@@ -20,6 +20,7 @@ from pydantic.fields import FieldInfo
 from pydantic_core import PydanticUndefined
 from pydantic_settings import BaseSettings, SettingsConfigDict, SettingsError
 
+from rapid.base.runtime.mappings import drop_keys, drop_none
 from rapid.base.runtime.settings_file import CONFIG_VARIABLE as CONFIG_VARIABLE
 from rapid.base.runtime.settings_file import FOUND_VARIABLE, explain_distrust
 from rapid.base.text.known_names import find_closest
@@ -153,9 +154,9 @@ def load_settings(
     file_values = dict(values)
     values.update(_read_secret_files(settings_class, variables))
     names_set_in_environment = {name for name in values if variables.get(_variable_name(name)) is not None}
-    values = {name: value for name, value in values.items() if name not in names_set_in_environment}
+    values = drop_keys(values, names_set_in_environment)
     values.update(_read_former_variables(settings_class, variables))
-    command_line_values = {name: value for name, value in (overrides or {}).items() if value is not None}
+    command_line_values = drop_none(overrides or {})
     values.update(_replace_former_names(settings_class, command_line_values))
     _refuse_unknown_settings(settings_class, values, None)
     try:
@@ -237,7 +238,7 @@ def _replace_former_names(settings_class: type[BaseSettings], values: Mapping[st
     """Return the values with former names replaced by the current ones."""
     former_names = {name for name in values if FORMER_NAMES.get(name) in settings_class.model_fields}
     renamed = {FORMER_NAMES[name]: values[name] for name in former_names}
-    return renamed | {name: value for name, value in values.items() if name not in former_names}
+    return renamed | drop_keys(values, former_names)
 
 
 def _read_former_variables(settings_class: type[BaseSettings], variables: Mapping[str, str]) -> dict[str, str]:

@@ -5,6 +5,7 @@ from datetime import datetime
 from pydantic import Field
 
 from payloads.plugin import EXCLUDED, Frame, PayloadConfig
+from rapid.base.runtime.mappings import select_keys
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import PayloadError
 
@@ -60,4 +61,4 @@ def record_calibration(frame: Frame, exposure: Frame, *, is_first: bool) -> None
         raise refuse_input(
             exposure.info, f"would be calibrated unlike the others ({exposure.calib_ids}, not {frame.calib_ids})"
         )
-    frame.excluded_amps = {amp: reason for amp, reason in frame.excluded_amps.items() if amp in excluded}
+    frame.excluded_amps = select_keys(frame.excluded_amps, excluded)

@@ -16,6 +16,7 @@ from pydantic import Field
 
 from payloads.measured import MeasuredExposure
 from payloads.movie import encode
+from rapid.base.runtime.mappings import select_keys
 from rapid.base.runtime.scratch import find_scratch_folder
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.documents import FrozenModel
@@ -123,9 +124,7 @@ class FrameStore:
     def keep_only(self, keys: Iterable[str]) -> None:
         """Drop all other frames. The file shrinks only when no frame is left, as after a night."""
         kept = set(keys)
-        self._offsets_and_lengths = {
-            key: position for key, position in self._offsets_and_lengths.items() if key in kept
-        }
+        self._offsets_and_lengths = select_keys(self._offsets_and_lengths, kept)
         if not self._offsets_and_lengths:
             self._file.truncate(0)
 

@@ -14,6 +14,7 @@ from payloads.measured import MeasuredExposure, Metric, as_finite_float
 from payloads.verdict.features.inputs import SummaryLike
 from payloads.verdict.features.setup import read_setup
 from payloads.verdict.focus_points import MAX_COMPENSATION_MM
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.camera.headers import FocusKey
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
@@ -135,7 +136,7 @@ def convert_to_focuser_unit(metrics: Mapping[str, Metric], focuser: FocusKey | N
         {"best_focus_mm", "best_focus_error_mm"} if focuser.unit == "step" and not focuser.step_um else set()
     )
     error = (as_finite_float(metrics["best_focus_error_mm"]) or 0.0) / focuser.unit_mm
-    return {name: value for name, value in metrics.items() if name not in omitted_names} | {
+    return drop_keys(metrics, omitted_names) | {
         "best_focus_position": (as_finite_float(metrics["best_focus_mm"]) or 0.0) / focuser.unit_mm,
         "best_focus_position_error": FocuserUnit(focuser.unit_name).round_error(error),
         "focuser_unit": focuser.unit_name,

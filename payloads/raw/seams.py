@@ -15,6 +15,7 @@ from numpy.typing import NDArray
 from payloads.isr.sorting import average_ranks
 from payloads.measured import Metric
 from payloads.raw.segments import SegmentReader, UndecodedSegments
+from rapid.base.runtime.mappings import drop_none
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.exposure.fits_header import scan
 
@@ -92,4 +93,4 @@ def measure_seams(raw: bytes, detector: Detector) -> dict[str, Metric]:
     if not may_have_seam(counts):
         return {}
     seams = {"seam_row_px": find_seam(counts), "seam_column_px": find_seam(counts.T)}
-    return {name: position for name, position in seams.items() if position is not None}
+    return drop_none(seams)

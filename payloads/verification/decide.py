@@ -33,6 +33,7 @@ from payloads.verification.models import (
     worst_outcome,
 )
 from payloads.verification.thresholds import Threshold, Thresholds, to_date
+from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.name_lists import join_first
 from rapid.definitions.camera.geometry import corners_mm
 from rapid.definitions.camera.models import Camera, Detector
@@ -207,7 +208,7 @@ def verify_detector(
             row[test] = measurement
             record(amp.name, test, measurement, test_limits)
     tests: dict[str, Measurement] = {}
-    included_amp_metrics = {name: row for name, row in amps.items() if name not in excluded}
+    included_amp_metrics = drop_keys(amps, excluded)
     detector_inputs = DetectorInputs(metrics=metrics, metrics_by_amp=included_amp_metrics, kind=target.kind)
     detector_thresholds = limits_for(Scope.DETECTOR)
     if len(measured_values) < MIN_AMPS_FOR_SCATTER:

@@ -23,6 +23,7 @@ from pydantic import (
 )
 
 from rapid.alerts.messages import Message, ReportMessage
+from rapid.base.runtime.mappings import drop_none
 from rapid.base.runtime.plugins import ALERT_CHANNELS, list_entry_points, load_entry
 from rapid.base.text.known_names import find_misspelled
 from rapid.documents import FrozenModel
@@ -220,7 +221,7 @@ def read_receiver(entry: Any) -> Receiver:
     if isinstance(entry, Receiver):
         return entry
     installed_channels = channel_names()
-    fields = {key: value for key, value in entry.items() if value is not None} if isinstance(entry, dict) else {}
+    fields = drop_none(entry) if isinstance(entry, dict) else {}
     named_channels = [name for name in installed_channels if name in fields]
     if len(named_channels) != 1:
         suggestion = (

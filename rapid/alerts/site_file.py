@@ -8,6 +8,7 @@ from pydantic import AliasChoices, BeforeValidator, Field, ValidationError, Vali
 
 from rapid.alerts.receivers import Receiver, read_receiver
 from rapid.alerts.rules import VALUE_SOURCE_FIELDS, AlertRule, sort_by_dependency
+from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.known_names import find_misspelled, suggest_names
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error, find_line
@@ -89,7 +90,7 @@ def load_alerts(file: Path | None, *, tolerances: Iterable[AlertRule] = ()) -> A
         )
 
     site_rule_names = {rule.name for rule in site_config.alerts}
-    rules = {name: rule for name, rule in packaged.items() if name not in site_rule_names}
+    rules = drop_keys(packaged, site_rule_names)
     for index, rule in enumerate(site_config.alerts):
         if rule.name in rules:
             raise make_error(f"{rule.name} is given twice", "alerts", index, "name")

@@ -20,6 +20,7 @@ from payloads.tables import as_frame as as_frame
 from payloads.tables import make_table as make_table
 from payloads.tables import table_of_rows, with_units
 from rapid.base.http.http_client import HttpResponse, open_url
+from rapid.base.runtime.mappings import drop_none
 from rapid.base.text.plain_text import strip_credentials
 from rapid.definitions.metrics import MetricTable
 from rapid.errors import ConfigurationError, NotFoundError, RapidError, StoreError
@@ -87,7 +88,7 @@ class RapidData:
         StoreError
             Raised if it does not answer.
         """
-        parameters = {name: value for name, value in query.items() if value is not None}
+        parameters = drop_none(query)
         address = f"{self._url}{urllib.parse.quote(path)}" + (
             f"?{urllib.parse.urlencode(parameters)}" if parameters else ""
         )

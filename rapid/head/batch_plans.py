@@ -3,6 +3,7 @@
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 
+from rapid.base.runtime.mappings import select_keys
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.pipeline.models import PipelineRegistry, is_wavefront_pipeline
@@ -138,7 +139,7 @@ def plan_batches(
         unannounced = dict.fromkeys(frozenset(uris) - batch_detectors, "arrived but was not announced")
         deferred = {}
         if is_science and not pipeline.urgent:
-            deferred = {detector: reason for detector, reason in backlog_reasons.items() if detector in batch_detectors}
+            deferred = select_keys(backlog_reasons, batch_detectors)
         batch_excluded = {
             detector: reason
             for detector, reason in excluded.items()

@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.board.control.models import ControlDocument, ControlState, SheddingPolicy, Timeouts
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ExposureInfo
@@ -311,7 +312,7 @@ def make_choice(
         pipelines[WAVEFRONT_PIPELINE_KEY] = state.wavefront_pipeline
     return ProcessingChoice(
         selected=selected - excluded.keys(),
-        backlog_reasons={detector: reason for detector, reason in deferred_reasons.items() if detector not in excluded},
+        backlog_reasons=drop_keys(deferred_reasons, excluded),
         excluded=excluded,
         pipelines=pipelines,
         timeouts=timeouts.with_overrides(state.timeouts),

@@ -6,6 +6,7 @@ from datetime import UTC, datetime
 
 import structlog
 
+from rapid.base.runtime.mappings import select_keys
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
 from rapid.errors import (
@@ -115,9 +116,7 @@ class Quarantine:
     async def report_to_job_queue(self, exposure: ArrivingExposure) -> None:
         """Mark the quarantined detectors of an exposure as final in the job queue, so the summary does not wait for them."""
         for pipeline, expected in exposure.expected_by_pipeline.items():
-            reasons = {
-                detector: reason for detector, reason in exposure.quarantine_reasons.items() if detector in expected
-            }
+            reasons = select_keys(exposure.quarantine_reasons, expected)
             if reasons:
                 key = BatchKey(run=PROMPT, exposure_id=exposure.exposure_id, pipeline=pipeline)
                 await self._job_queue.settle(key, DetectorState.QUARANTINED, reasons)

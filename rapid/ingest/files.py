@@ -31,6 +31,7 @@ from urllib.parse import urlsplit
 from pydantic import Field, field_validator, model_validator
 
 from rapid.base.http.http_client import HttpClient
+from rapid.base.runtime.mappings import drop_none
 from rapid.base.runtime.plugins import list_entry_points, load_entry
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.validation_errors import read_model
@@ -148,7 +149,7 @@ def find_rule(uri: str, rules: tuple[FileRule, ...], camera: str) -> tuple[FileR
     for rule in rules:
         match = re.search(rule.pattern, uri)
         if match is not None:
-            fields = {name: text for name, text in match.groupdict().items() if text is not None}
+            fields = drop_none(match.groupdict())
             return rule, {"camera": camera, "name": uri.rsplit("/", 1)[-1], **fields}
     return None
 

@@ -24,6 +24,7 @@ from urllib.parse import quote
 import structlog
 
 from rapid.base.http.http_client import HttpClient
+from rapid.base.runtime.mappings import drop_none, select_keys
 from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError, RefusedError, StoreError
 from rapid.publish.consdb_conventions import (
@@ -156,7 +157,7 @@ class ConsDBClient(ResultsDestination):
                 if table == VERDICT_TABLE:
                     self._write_flexdata(f"{day_obs}{seq_num:05d}", values)
                 else:
-                    self._insert(table, path, {name: value for name, value in values.items() if value is not None})
+                    self._insert(table, path, drop_none(values))
             except RefusedError as error:
                 refused.append(f"{table} {detector}".rstrip() + f": {error.message}")
         return refused
@@ -247,7 +248,7 @@ class ConsDBClient(ResultsDestination):
         values = _spell_row(values, schema_columns)
         if unknown := values.keys() - schema_columns:
             self._report_dropped(table, unknown)
-        return {name: value for name, value in values.items() if name in schema_columns}
+        return select_keys(values, schema_columns)
 
     def _report_dropped(self, table: str, columns: set[str]) -> None:
         with self._lock:

@@ -7,6 +7,7 @@ from collections.abc import Generator
 from dataclasses import replace
 from datetime import datetime, timedelta
 
+from rapid.base.runtime.mappings import drop_none
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -36,7 +37,7 @@ def read_policy(settings: RoleSettings) -> RetentionPolicy:
     }
     if settings.shadow and settings.keep_shadow_outputs_days is None:
         days[FileCategory.SHADOW_OUTPUTS] = SHADOW_OUTPUTS_DAYS
-    return RetentionPolicy({category: period for category, period in days.items() if period is not None})
+    return RetentionPolicy(drop_none(days))
 
 
 def make_cleanup(

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from payloads.plugin import Frame
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
 from rapid.errors import PayloadRetryError
@@ -85,8 +86,8 @@ class _FrameSnapshot:
         frame.metrics = _select_changed(frame.metrics, self.metrics)
         changed = {amp: _select_changed(values, self.amps.get(amp, {})) for amp, values in frame.amps.items()}
         frame.amps = {amp: values for amp, values in changed.items() if values}
-        frame.tables = {name: table for name, table in frame.tables.items() if name not in self.tables}
-        frame.files = {name: file for name, file in frame.files.items() if name not in self.files}
+        frame.tables = drop_keys(frame.tables, self.tables)
+        frame.files = drop_keys(frame.files, self.files)
         frame.binned = None
 
 

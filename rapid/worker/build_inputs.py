@@ -3,6 +3,7 @@
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.errors import PayloadError
@@ -22,7 +23,7 @@ class BuildInputs:
 
     def without(self, gone: Collection[int]) -> "BuildInputs":
         """Return the inputs less those whose raws are gone."""
-        results = {exposure_id: result for exposure_id, result in self.results.items() if exposure_id not in gone}
+        results = drop_keys(self.results, gone)
         return BuildInputs(results, self.skipped | dict.fromkeys(gone, "its raw is gone"))
 
 

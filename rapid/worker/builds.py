@@ -5,6 +5,7 @@ from dataclasses import dataclass
 from functools import partial
 
 from payloads.plugin import EXCLUDED, CalibsWithReplacement, Frame
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.calib_kinds import GAINS
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
@@ -94,9 +95,7 @@ class BuildJobs:
         if pipeline.builds == GAINS.name:
             return ChildReply(result=run.result)
 
-        combined = {
-            exposure_id: load for exposure_id, load in loaders.items() if exposure_id not in run.frame.skipped_inputs
-        }
+        combined = drop_keys(loaders, run.frame.skipped_inputs)
         revisions = {exposure_id: one.raw_revision for exposure_id, one in inputs.results.items() if one.raw_revision}
         self.registrar.register(run, pipeline, combined, revisions=revisions, get_excluded_amps=get_excluded_amps)
         return ChildReply(result=run.result)

@@ -7,6 +7,7 @@ from collections.abc import Collection, Iterator, Set
 from dataclasses import replace
 from decimal import Decimal
 
+from rapid.base.runtime.mappings import select_keys
 from rapid.base.text.plurals import pluralize
 from rapid.stores.results.models import Scalar
 from replay.checking.findings import Finding, FindingKind, describe_change
@@ -106,7 +107,7 @@ def _compare_table(
     then, now = recorded.read_rows(), replayed.read_rows()
     if is_partial:
         if replayed.all_rows:
-            then = {row: cells for row, cells in then.items() if row in now}
+            then = select_keys(then, now)
         now = {
             row: {name: value for name, value in cells.items() if then[row].get(name) is not None}
             for row, cells in now.items()

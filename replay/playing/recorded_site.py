@@ -13,6 +13,7 @@ from typing import Any
 
 import yaml
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.base.runtime.plugins import PAYLOADS, list_entry_points
 from rapid.base.runtime.settings_file import find_settings_file
 from rapid.base.text.site_files import read_yaml
@@ -48,7 +49,7 @@ def restore_site(
     recorded: dict[str, Any] = dict(inputs.values.items())
     recorded |= {name: str(folder / path) for name, path in inputs.paths.items() if name != "metrics_path"}
     chosen_by_user = make_settings(inherit_from_running_system=False, uses_camera=False).model_fields_set
-    return {name: value for name, value in recorded.items() if name not in chosen_by_user}
+    return drop_keys(recorded, chosen_by_user)
 
 
 def describe_unused_requirements(recording: Recording, finder: FileFinder) -> list[str]:

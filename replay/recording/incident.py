@@ -12,6 +12,7 @@ from typing import Any
 
 import yaml
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.plurals import pluralize
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import PROMPT, RequestRecord
@@ -316,7 +317,7 @@ def slowest_jobs(job_results: Iterable[DetectorResult]) -> list[SlowJob]:
     """Return the jobs that took longest, longest first."""
     jobs = []
     for result in job_results:
-        steps = {name: took_s for name, took_s in result.timings.items() if name not in WHOLE_JOB_TIMINGS}
+        steps = drop_keys(result.timings, WHOLE_JOB_TIMINGS)
         step = max(steps, key=lambda name: steps[name], default="")
         jobs.append(
             SlowJob(

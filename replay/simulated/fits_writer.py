@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from rapid.base.runtime.atomic_files import replacing
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.camera.models import Amp, Detector
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
@@ -212,7 +213,7 @@ def mosaic_bytes(
 
     extensions = {}
     for counts in detectors:
-        own = {key: value for key, value in counts.keys.items() if key not in common}
+        own = drop_keys(counts.keys, common)
         images = _list_images(counts, readout)
         hdus = (_image_hdu(pixels, cards | own, compress=compress) for pixels, cards in images)
         extensions[counts.detector.name] = b"".join(hdus)

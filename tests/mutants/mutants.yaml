@@ -75,8 +75,8 @@
   nights: [cloudy]
 - name: a quarantined raw settles nothing
   file: rapid/head/quarantine.py
-  find: "detector: reason for detector, reason in exposure.quarantine_reasons.items() if detector in expected"
-  replace: ""
+  find: "select_keys(exposure.quarantine_reasons, expected)"
+  replace: "{}"
   why: I1, I4. The exposure waits for a raw that will never be read.
   nights: [late_detectors]
 - name: gain is forgotten
@@ -203,8 +203,8 @@
   nights: [troubled]
 - name: ConsDB gets twice the PSF sigma
   file: rapid/publish/consdb.py
-  find: "path, {name: value for"
-  replace: "path, {name: 2 * value if name == 'psf_sigma' else value for"
+  find: "path, drop_none(values)"
+  replace: "path, {name: 2 * value if name == 'psf_sigma' else value for name, value in drop_none(values).items()}"
   why: Everybody who reads the database gets the wrong image quality.
   nights: [troubled]
 - name: ConsDB gets the rows under the next detector

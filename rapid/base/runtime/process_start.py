@@ -8,6 +8,8 @@ import sys
 import threading
 from collections.abc import Iterator
 
+from rapid.base.runtime.mappings import drop_keys
+
 SINGLE_THREAD_ENV = dict.fromkeys(
     ("OMP_NUM_THREADS", "OPENBLAS_NUM_THREADS", "MKL_NUM_THREADS", "NUMBA_NUM_THREADS"), "1"
 )
@@ -41,7 +43,7 @@ def begin_startup() -> None:
     """
     gc.disable()
     if "numpy" not in sys.modules:
-        os.environ.update({name: value for name, value in SINGLE_THREAD_ENV.items() if name not in os.environ})
+        os.environ.update(drop_keys(SINGLE_THREAD_ENV, os.environ))
     if not {"structlog", "rich"} & set(sys.modules):
         with hide_modules("rich"):
             importlib.import_module("structlog")

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
+from rapid.base.runtime.mappings import drop_none
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.metrics import describe, metric_catalogue
@@ -32,7 +33,7 @@ def format_result(document: Mapping[str, Any], *, verbose: bool) -> str:
     metrics if the pipeline is not a built-in one, or if it has no key metric. The verbose form has all, with their names.
     """
     order = {name: index for index, name in enumerate(metric_catalogue())}
-    metrics = {name: value for name, value in document["metrics"].items() if value is not None}
+    metrics = drop_none(document["metrics"])
     names = sorted(metrics, key=lambda name: order.get(name, len(order)))
     if not verbose and any(
         pipeline.name == document["pipeline"] for pipeline in packaged_pipeline_registry().pipelines

@@ -16,6 +16,7 @@ import yaml
 from pydantic import BaseModel, ValidationError
 
 from rapid.base.runtime.lazy_modules import lazy_module
+from rapid.base.runtime.mappings import select_keys
 from rapid.base.runtime.plugins import definition_folders
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.site_files import is_yaml_name, list_yaml_files, read_table, read_text, read_yaml
@@ -73,7 +74,7 @@ def _read_rows(table: Path, model: type[BaseModel], *, field: str) -> list[Any]:
         if misreading := find_misreading(model, row):
             raise ConfigurationError(field, f"{table} line {row.line}: {misreading.field}: {misreading.reason}")
         try:
-            entries.append(model.model_validate({name: value for name, value in row.items() if name in columns}))
+            entries.append(model.model_validate(select_keys(row, columns)))
         except ValidationError as error:
             column, reason = locate_first_error(error, model, with_value=True)
             raise ConfigurationError(field, f"{table} line {row.line}: {column}: {reason}") from None

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
+from rapid.base.runtime.mappings import drop_none
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.camera.readout_modes import camera_in_mode
@@ -338,7 +339,7 @@ def _describe_weather(values: HeaderValues) -> Fields:
 def _read_requirements(values: HeaderValues) -> dict[str, float] | None:
     """Return the limits that a header sets for its own exposure; None if there are none."""
     limits = {name: values.number(key, low=1e-6, high=1e6) for key, name in REQUIREMENT_KEYS.items()}
-    return {name: limit for name, limit in limits.items() if limit is not None} or None
+    return drop_none(limits) or None
 
 
 def _lower(text: str | None) -> str | None:

@@ -6,6 +6,7 @@ from pathlib import Path
 from typing import Any
 
 from payloads.verdict.features.models import Features
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.camera.models import Camera
 from rapid.gather.additions import add_to_published
 from rapid.gather.sweep import SERIES_RESULTS, add_donut_pair, add_focus_sweep, add_recognised_sweep
@@ -82,8 +83,8 @@ class SummaryReviser:
 
     def _refit(self, summary: ExposureSummary) -> ExposureSummary:
         """Return a copy of a summary with the fit of its sweep or pair up to this exposure."""
-        metrics = {name: value for name, value in summary.metrics.items() if name not in SERIES_RESULTS}
-        products = {kind: key for kind, key in summary.products.items() if kind not in SERIES_RESULTS}
+        metrics = drop_keys(summary.metrics, SERIES_RESULTS)
+        products = drop_keys(summary.products, SERIES_RESULTS)
         draft = summary.model_copy(update={"metrics": metrics, "products": products})
         self._so_far.last_exposure = summary.exposure
         for step in (add_focus_sweep, add_donut_pair):

@@ -8,6 +8,7 @@ from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.base.runtime.mappings import select_keys
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.board.next_visit.models import NextVisit
@@ -167,11 +168,7 @@ class MissingExposureFinder:
             for exposure in self._recent_exposures.all()
             if exposure.read_out_names and exposure.main_raw is None and not exposure.quarantine_reasons
         }
-        self._announced_at = {
-            announced_id: announced_at
-            for announced_id, announced_at in self._announced_at.items()
-            if announced_id in without_raws
-        }
+        self._announced_at = select_keys(self._announced_at, without_raws)
         for exposure_id in without_raws.keys() - self._announced_at.keys():
             self._announced_at[exposure_id] = await asyncio.to_thread(
                 self._find_announcement_time, without_raws[exposure_id], now

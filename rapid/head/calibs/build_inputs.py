@@ -8,6 +8,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.calib_keys import calib_key
@@ -284,4 +285,4 @@ def _find_missing_results(summaries: list[ExposureSummary]) -> dict[int, str]:
                 is_excluded = status.state is DetectorState.EXCLUDED  # its reason is understandable without the state
                 phrases = (status.reason,) if is_excluded and status.reason else (status.state.value, status.reason)
                 reasons.setdefault(detector, ": ".join(phrase for phrase in phrases if phrase))
-    return {detector: reason for detector, reason in reasons.items() if detector not in finished}
+    return drop_keys(reasons, finished)

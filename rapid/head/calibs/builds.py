@@ -8,6 +8,7 @@ from datetime import UTC, datetime
 
 import structlog
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.head.calibs.decide import SEQUENCE_TYPES, CalibSequence, choose_builds
@@ -207,7 +208,7 @@ class CalibBuilder(LeaderService):
             kept = stored.results.keys() - need.late_calibs.keys()
         version = await self._job_queue.execute(remove_outdated_batch, batch.key, n_kept=len(kept))
         repetition = {
-            "raws": {detector: uri for detector, uri in batch.raws.items() if detector not in kept},
+            "raws": drop_keys(batch.raws, kept),
             "finished": stored.select_metrics(kept),
             "version": max(version, stored.version),
             "control": need.control,

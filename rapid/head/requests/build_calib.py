@@ -9,6 +9,7 @@ The job also verifies the calib (`rapid.worker.verify`), and
 import asyncio
 from collections.abc import Sequence
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.board.requests.models import PROMPT, RequestRecord
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -105,9 +106,7 @@ def list_missing_detectors(
     waived_ids = set(camera.known_dead_ids)
     for batch in exposures:
         lacking = batch.detectors_without_raw | batch.unfinished_reasons
-        reasons |= {
-            detector: reason for detector, reason in lacking.items() if detector not in build.requested_detectors
-        }
+        reasons |= drop_keys(lacking, build.requested_detectors)
         waived_ids |= batch.excluded.keys()
     reasons |= build.excluded | build.unfinished_reasons
     waived_ids -= build.unfinished_reasons.keys()

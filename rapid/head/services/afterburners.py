@@ -16,6 +16,7 @@ from collections.abc import Iterable, Mapping
 
 import structlog
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
 from rapid.errors import RapidError, RefusedError, StoreError
@@ -267,7 +268,7 @@ class AfterburnerScheduler(LeaderService):
                     log.info("afterburner enqueued again", exposure_id=key.exposure_id, n_queued=n_queued)
             if run_info is not None and (to_rerun or _has_unsettled(state.detectors)):
                 self._in_flight.add(base_key)
-            raws = {detector: uri for detector, uri in raws.items() if detector not in state.expected}
+            raws = drop_keys(raws, state.expected)
             if not raws:
                 return
         config = excluded.config_for(afterburner)

@@ -11,6 +11,7 @@ from functools import lru_cache
 from pathlib import Path
 
 from rapid.base.runtime.atomic_files import write_atomically
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.errors import RefusedError
 from rapid.outside.arrival.decide import FileKind, classify_file
@@ -60,7 +61,7 @@ def update_links(files: Sequence[str] | Mapping[str, Sequence[str]], folder: Pat
             for subfolder in Path(name).parents[:-1]:
                 (folder / subfolder).rmdir()
     # Record the links before they are made, so that none is unknown to a watcher, or after an interruption.
-    record = {name: target for name, target in ours.items() if name not in stale} | new
+    record = drop_keys(ours, stale) | new
     write_atomically(folder / RECORD_NAME, json.dumps(record, indent=1).encode())
     for name, target in new.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)

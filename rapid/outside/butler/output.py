@@ -16,6 +16,7 @@ from typing import Any
 import structlog
 from pydantic import ValidationError
 
+from rapid.base.runtime.mappings import select_keys
 from rapid.base.text.stored_records import read_record
 from rapid.definitions.duties import SHADOW_EXTENSION
 from rapid.definitions.exposure.models import ExposureInfo
@@ -263,7 +264,7 @@ def make_exposure_info(summary: ExposureSummary) -> ExposureInfo:
     """Return the header values of a summary's exposure."""
     no_detector = {"detector": 0, "detector_name": "", "is_guider": False}
     # A summary's `info` also has values that are not fields of `ExposureInfo`, such as processing latencies.
-    fields = {name: value for name, value in summary.info.items() if name in ExposureInfo.model_fields}
+    fields = select_keys(summary.info, ExposureInfo.model_fields)
     try:
         return read_record(ExposureInfo, {**fields, **no_detector})
     except ValidationError:

@@ -5,6 +5,7 @@ from typing import Any
 
 from pydantic import Field, SecretStr
 
+from rapid.base.runtime.mappings import drop_none
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.telemetry import SampleFilter
@@ -157,7 +158,7 @@ class TelemetryConfig(FrozenModel):
     def hexapods(self) -> dict[str, HexapodSeries]:
         """The hexapods that the telescope has, by name."""
         hexapods = {"camera_hexapod": self.camera_hexapod, "m2_hexapod": self.m2_hexapod}
-        return {name: series for name, series in hexapods.items() if series is not None}
+        return drop_none(hexapods)
 
     def for_camera(self, camera: str) -> "TelemetryConfig | None":
         """Return the settings with the defaults of a camera's own telescope; None if its mount is unknown.

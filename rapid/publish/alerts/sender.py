@@ -14,6 +14,7 @@ import structlog
 
 from rapid.alerts.messages import Message
 from rapid.alerts.receivers import Receiver
+from rapid.base.runtime.mappings import drop_keys
 from rapid.base.runtime.threads import in_thread
 from rapid.board.publishing.status import DestinationStatus
 from rapid.errors import StoreError
@@ -178,7 +179,7 @@ class AlertSender(StoredMessageSender):
     def _deliver(self, due: _Due, message: Message) -> None:
         outcome = attempt_delivery(self._receiver, message, due.recipients)
         refused = outcome.refused_recipients
-        self._refusals = {name: why for name, why in self._refusals.items() if name not in due.recipients} | {**refused}
+        self._refusals = drop_keys(self._refusals, due.recipients) | {**refused}
         delivered_to = tuple(recipient for recipient in due.recipients if recipient not in refused)
         if not delivered_to:
             raise DeferredError(_describe_refusals(dict(refused)))

@@ -29,6 +29,7 @@ from pydantic import Field, SecretStr
 
 from rapid.base.http.http_client import HttpClient, HttpResponse
 from rapid.base.runtime.atomic_files import write_atomically
+from rapid.base.runtime.mappings import drop_keys
 from rapid.documents import FrozenModel
 from rapid.publish.metric_stores.models import MetricDocument, SendResult
 from rapid.stores.results.models import Scalar
@@ -117,7 +118,7 @@ class TopicFields:
     def add(self, topic: str, fields: Mapping[str, str]) -> None:
         """Add new fields."""
         types = self._types.setdefault(topic, {})
-        new_fields = {name: avro_type for name, avro_type in fields.items() if name not in types}
+        new_fields = drop_keys(fields, types)
         if not new_fields:
             return
         types.update(new_fields)

@@ -8,6 +8,7 @@ stay if the same result is stored again (a job may run twice), and are removed i
 from collections.abc import Mapping
 from typing import TypeVar
 
+from rapid.base.runtime.mappings import drop_keys, select_keys
 from rapid.errors import RapidError, Retry
 from rapid.stores.results.models import AfterburnerProvenance, DetectorResult, Provenance
 
@@ -65,7 +66,7 @@ def join_results(base: DetectorResult, after: DetectorResult) -> DetectorResult:
     _refuse_duplicates("product", base_result.products, after.products)
     for amp, values in after.amps.items():
         _refuse_duplicates(f"metric of amp {amp}", base_result.amps.get(amp, {}), values)
-    timings = {name: value for name, value in after.timings.items() if name not in base_result.timings}
+    timings = drop_keys(after.timings, base_result.timings)
     provenance = AfterburnerProvenance(
         software_version=afterburner_provenance.software_version,
         pipeline=afterburner_provenance.pipeline,
@@ -97,15 +98,12 @@ def keep_joined(result: DetectorResult, stored: DetectorResult) -> DetectorResul
         return result
     if not has_same_origin(result.provenance, stored.provenance):
         return result
-    amps = {
-        amp: {name: value for name, value in values.items() if name in afterburner_provenance.amp_metrics}
-        for amp, values in stored.amps.items()
-    }
+    amps = {amp: select_keys(values, afterburner_provenance.amp_metrics) for amp, values in stored.amps.items()}
     return result.model_copy(
         update={
             **{
                 name: {
-                    **_select_keys(getattr(stored, name), getattr(afterburner_provenance, name)),
+                    **select_keys(getattr(stored, name), getattr(afterburner_provenance, name)),
                     **getattr(result, name),
                 }
                 for name in EXTENSIBLE_FIELDS
@@ -124,13 +122,13 @@ def without_afterburner(result: DetectorResult) -> DetectorResult:
     return result.model_copy(
         update={
             **{
-                name: _drop_keys(getattr(result, name), getattr(afterburner_provenance, name))
+                name: drop_keys(getattr(result, name), getattr(afterburner_provenance, name))
                 for name in EXTENSIBLE_FIELDS
             },
             "amps": {
                 amp: kept
                 for amp, values in result.amps.items()
-                if (kept := _drop_keys(values, afterburner_provenance.amp_metrics))
+                if (kept := drop_keys(values, afterburner_provenance.amp_metrics))
             },
             "provenance": result.provenance.model_copy(update={"afterburner": None}),
         }
@@ -144,11 +142,3 @@ def _refuse_duplicates(item_kind: str, existing: Mapping[str, object], new: Mapp
 
 def _merge_amps(first: dict[str, dict[str, T]], second: dict[str, dict[str, T]]) -> dict[str, dict[str, T]]:
     return {amp: {**first.get(amp, {}), **second.get(amp, {})} for amp in {**first, **second}}
-
-
-def _select_keys(values: Mapping[str, T], names: list[str]) -> dict[str, T]:
-    return {name: value for name, value in values.items() if name in names}
-
-
-def _drop_keys(values: Mapping[str, T], names: list[str]) -> dict[str, T]:
-    return {name: value for name, value in values.items() if name not in names}

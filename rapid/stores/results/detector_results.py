@@ -7,6 +7,7 @@ from typing import Any
 
 import sqlalchemy as sa
 
+from rapid.base.runtime.mappings import drop_none
 from rapid.stores.results import schema
 from rapid.stores.results.afterburner import OutdatedError, join_results, keep_joined
 from rapid.stores.results.calib_uses import record_result_uses
@@ -140,7 +141,7 @@ class DetectorResultStore(SqlStore):
     ) -> list[DetectorResult]:
         """Return the detector results of an exposure, by detector."""
         values = {"exposure": exposure, "camera": camera, "run": run, "pipeline": pipeline, "detector": detector}
-        given = {name: value for name, value in values.items() if value is not None}
+        given = drop_none(values)
         return read_results(self._fetch(_select_results(*given, visible=self._visible_results), given))
 
     def results_of(self, summary: ExposureSummary) -> list[DetectorResult]:

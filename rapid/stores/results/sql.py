@@ -14,6 +14,7 @@ import sqlalchemy as sa
 from pydantic import BaseModel
 from sqlalchemy.exc import DataError, DBAPIError, IntegrityError, SQLAlchemyError, StatementError
 
+from rapid.base.runtime.mappings import select_keys
 from rapid.base.text.json_text import replace_non_finite
 from rapid.base.text.stored_records import dump_record, has_unknown_fields
 from rapid.definitions.exposure.ids import list_id_ranges
@@ -50,9 +51,7 @@ def row_to_fields(row: sa.Row[Any]) -> dict[str, Any]:
 
 def row_to_record(model: type[Record], row: sa.Row[Any]) -> Record:
     """Return a row as a record, from the columns with the names of its fields."""
-    return model.model_validate(
-        {name: value for name, value in row_to_fields(row).items() if name in model.model_fields}
-    )
+    return model.model_validate(select_keys(row_to_fields(row), model.model_fields))
 
 
 def record_to_row(table: sa.Table, record: BaseModel, **column_values: Any) -> dict[str, Any]:

@@ -13,6 +13,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.stored_records import read_record
 from rapid.base.text.validation_errors import format_first_error
 from rapid.definitions.exposure.fits_header import scan
@@ -97,7 +98,7 @@ class Recovery:
 
     def _add_late_products(self, folder: ProductFolder, summary: ExposureSummary) -> None:
         late_products = _find_late_products(folder, summary.version)
-        if missing := {kind: key for kind, key in late_products.items() if kind not in summary.products}:
+        if missing := drop_keys(late_products, summary.products):
             self.results.add_to_summary(summary, products=missing)
             self.exposures.add(summary.exposure)
 

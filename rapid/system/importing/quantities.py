@@ -12,6 +12,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.site_files import normalize_column, split_unit
 from rapid.definitions.exposure.header_values import mjd_to_datetime, parse_iso_datetime
@@ -262,7 +263,7 @@ def list_quantities() -> dict[str, Quantity]:
         for name in metric_catalogue()
         if "*" not in name and name not in {*METRIC_NAMES.values(), *ZERO_POINTS_PER_SECOND}
     }
-    return QUANTITIES | {name: quantity for name, quantity in metrics.items() if name not in QUANTITIES}
+    return QUANTITIES | drop_keys(metrics, QUANTITIES)
 
 
 class ColumnFinder:

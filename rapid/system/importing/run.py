@@ -9,6 +9,7 @@ from pathlib import Path
 from payloads.verdict.requirements import Requirements
 from rapid.alerts.past import try_rules
 from rapid.alerts.rules import AlertRule
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
 from rapid.definitions.exposure.times import date_to_day_obs
@@ -103,7 +104,7 @@ def import_visits(
         for camera, day_obs, visits in collector.take_nights():
             results = open_store()
             known = _find_stored(visits, results, camera, day_obs, account)
-            new_visits = {exposure: visit for exposure, visit in visits.items() if exposure not in known}
+            new_visits = drop_keys(visits, known)
             night = NightImporter(results, camera, day_obs, plan.requirements).run(
                 new_visits, with_ccds=plan.with_ccds, teaches=plan.teaches
             )

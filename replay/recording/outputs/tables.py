@@ -6,6 +6,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import fields
 from typing import Any
 
+from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.ids import day_obs_to_datetime
 from rapid.stores.results.models import DetectorStatus, ExposureSummary, GatherReason, Scalar
@@ -28,7 +29,7 @@ def remove_timing(summary: ExposureSummary) -> ExposureSummary:
 
     return summary.model_copy(
         update={
-            "info": {name: value for name, value in summary.info.items() if name not in stamp_fields},
+            "info": drop_keys(summary.info, stamp_fields),
             "detectors": detectors,
             "version": 1,
             "token": 0,
