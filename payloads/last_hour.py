@@ -9,7 +9,7 @@ from itertools import pairwise
 
 from pydantic import Field
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.night.exposures import (
     NightExposure,
     begin_utc,
@@ -57,7 +57,7 @@ class _Quantity:
 
 def get_fwhm(exposure: NightExposure) -> float | None:
     """Return the FWHM that pages show for an exposure."""
-    return as_finite_float(exposure.metrics.get("psf_fwhm_arcsec_median"))
+    return get_number(exposure.metrics, "psf_fwhm_arcsec_median")
 
 
 def format_fwhm(fwhm: float, *, has_pixel_scale: bool) -> str:
@@ -74,7 +74,7 @@ def format_fwhm(fwhm: float, *, has_pixel_scale: bool) -> str:
 def _list_quantities(last: NightExposure, *, has_pixel_scale: bool) -> list[_Quantity]:
     def read_sky(exposure: NightExposure) -> float | None:
         """Return the sky level of an exposure that is comparable with the last one."""
-        level = as_finite_float(exposure.metrics.get("sky_level_e_median"))
+        level = get_number(exposure.metrics, "sky_level_e_median")
         is_comparable = get_filter(exposure) == get_filter(last) and get_exposure_time(exposure) > 0
         return level * get_exposure_time(last) / get_exposure_time(exposure) if level and is_comparable else None
 

@@ -24,6 +24,18 @@ def as_finite_float(value: object) -> float | None:
     return float(value)
 
 
+def get_number(metrics: Mapping[str, object], name: str) -> float | None:
+    """Return a metric as a float, or None if it is missing or is not a finite number.
+
+    Examples
+    --------
+    >>> metrics = {"n_stars": 12, "psf_e": math.nan, "psf_note": "no stars"}
+    >>> [get_number(metrics, name) for name in ("n_stars", "psf_e", "psf_note", "airmass")]
+    [12.0, None, None, None]
+    """
+    return as_finite_float(metrics.get(name))
+
+
 def find_metric(metrics: Mapping[str, Any], name: str) -> Any:
     """Return a metric of a summary, or its median if it is one of the detectors; None if there is neither."""
     return metrics.get(name, metrics.get(f"{name}_median"))

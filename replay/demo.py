@@ -26,7 +26,7 @@ from rich.table import Table
 from rich.text import Text
 
 from payloads.kernel import store
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.verdict.verdict import Judgement, Verdict
 from rapid.base.text.plain_text import get_raw_stdout
 from rapid.base.text.plurals import pluralize
@@ -139,7 +139,7 @@ def verdict_lines(summary: ExposureSummary) -> Table:
     if verdict is None:
         lines.add_row(f"{summary.seq_num:06d}", "NOT JUDGED", Text(summary.image_type))
         return lines
-    fwhm = as_finite_float(summary.metrics.get("psf_fwhm_arcsec_median"))
+    fwhm = get_number(summary.metrics, "psf_fwhm_arcsec_median")
     reason = verdict.reason or (f"{summary.image_type.upper()} exposure." if fwhm is None else f"FWHM {fwhm:.2f}″.")
     unchecked = "".join(f" {note}" for note in verdict.unchecked_notes)
     grade = Text(verdict.judgement.word.upper(), style=GRADE_STYLES[verdict.judgement])
@@ -262,10 +262,10 @@ class Demo:
         """Act as the observer: return the move [µm] that a defocused exposure or the last one of a sweep advises."""
         self._wait_until(lambda: measured.exposure_id in self._summaries)
         metrics = summary.metrics if (summary := self._summaries.get(measured.exposure_id)) else {}
-        if (best_mm := as_finite_float(metrics.get("best_focus_mm"))) is not None:
+        if (best_mm := get_number(metrics, "best_focus_mm")) is not None:
             move_um = 1000 * (round(best_mm, 2) - self.plan.best_focus_mm)
             action = f"set the focuser to {best_mm:.2f} mm"
-        elif (offset_um := as_finite_float(metrics.get("star_focus_offset_um"))) is not None:
+        elif (offset_um := get_number(metrics, "star_focus_offset_um")) is not None:
             move_um = -round(offset_um)
             action = f"moved the hexapod by {move_um:+.0f} µm".replace("-", "−")
         else:

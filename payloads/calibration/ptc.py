@@ -21,7 +21,7 @@ from payloads.combine.inputs import ValidityConfig
 from payloads.isr.overscan_noise import overscan_variance_factor
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import CR, NOT_FOR_STATISTICS
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.plugin import Frame
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Amp
@@ -130,9 +130,7 @@ class BuildPtc:
             return False
         edge, has_point = self.config.edge_px, False
         for amp in frame.detector.amps:
-            gains = [
-                as_finite_float(exposure.amps[amp.name].get("gain_electron_per_adu")) for exposure in (first, second)
-            ]
+            gains = [get_number(exposure.amps[amp.name], "gain_electron_per_adu") for exposure in (first, second)]
             if gains[0] is None or gains[1] is None:
                 continue  # the amplifier is excluded
             box = amp.trimmed
@@ -150,7 +148,7 @@ class BuildPtc:
             has_point = True
             points.setdefault(amp.name, []).append(point)
             for exposure, gain in zip((first, second), gains, strict=True):
-                noise = as_finite_float(exposure.amps[amp.name].get("read_noise_electron"))
+                noise = get_number(exposure.amps[amp.name], "read_noise_electron")
                 if noise is not None and gain:
                     read_noises_adu.setdefault(amp.name, []).append(noise / gain)
         return has_point

@@ -14,7 +14,7 @@ from payloads.isr.config import IsrConfig
 from payloads.isr.corrections import IsrInputsBuilder
 from payloads.isr.inputs import make_amp_layout
 from payloads.isr.pixel_sample import SampledCalibs, SampleGrid, measure_mean_square, measure_median
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.plugin import CalibPlane, CalibsWithReplacement, Frame
 from rapid.definitions.calib_admission import HARMLESS_NOISE_FRACTION, find_level_tolerance_e
 
@@ -68,7 +68,7 @@ class MasterComparer:
         self._stored_noise = _measure_stored_noise(master)
 
         scale = (frame.info.dark_time_s or frame.info.exposure_time_s or 0.0) if kind == "dark" else 1.0
-        self._series_scatter = scale * (as_finite_float(frame.metrics.get(SERIES_SCATTER_METRIC)) or 0.0)
+        self._series_scatter = scale * (get_number(frame.metrics, SERIES_SCATTER_METRIC) or 0.0)
         self._variance = self._estimate_variance(master, scale)
         self._noise = BRIGHT_SKY_NOISE if kind == "flat" else math.sqrt(self._variance * len(master.inputs))
 

@@ -32,7 +32,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics, measure_region
 from payloads.isr.steps import INVALID_PIXEL_PLANES
 from payloads.mask import BAD, NO_DATA
-from payloads.measured import as_finite_float
+from payloads.measured import as_finite_float, get_number
 from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.calib_kinds import calib_kind
@@ -425,9 +425,7 @@ class BuildFlat(_BuildBase):
         excluded = frame.excluded_amps
         frame.amps |= {name: {EXCLUDED: excluded[name]} if name in excluded else {} for name in layout.names}
         self._add_extra_metrics(frame, stack, layout, inputs)
-        gains = [
-            gain for row in frame.amps.values() if (gain := as_finite_float(row.get("gain_pair_electron_per_adu")))
-        ]
+        gains = [gain for row in frame.amps.values() if (gain := get_number(row, "gain_pair_electron_per_adu"))]
         frame.metrics.update(
             n_inputs=stack.n_images,
             input_level_mean_electron=float(np.mean(inputs.levels)),

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.measured import Metric, as_finite_float
+from payloads.measured import Metric, get_number
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.strips import N_STRIPS
 
@@ -171,9 +171,7 @@ def flux_scale(metrics: Mapping[int, Mapping[str, Metric]], *, exposure_time_s: 
     zero_points: dict[int, float] = {}
     systems = set()
     for detector_id, detector_metrics in metrics.items():
-        value, error = (
-            as_finite_float(detector_metrics.get(name)) for name in ("zero_point_mag", "zero_point_error_mag")
-        )
+        value, error = (get_number(detector_metrics, name) for name in ("zero_point_mag", "zero_point_error_mag"))
         if value is not None and (error or 0.0) <= MAX_ZERO_POINT_ERROR_MAG:
             zero_points[detector_id] = value
             systems.add(detector_metrics.get("zero_point_system"))

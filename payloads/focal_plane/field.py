@@ -11,7 +11,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from payloads.measured import Metric, as_finite_float
+from payloads.measured import Metric, get_number
 from payloads.quantiles import robust_scatter
 from rapid.definitions.camera.geometry import focal_plane_to_field_angle
 from rapid.definitions.camera.models import Camera
@@ -131,7 +131,7 @@ def field_metrics(camera: Camera, metrics: Mapping[int, Mapping[str, Metric]]) -
 
 def _fit_metric(camera: Camera, metrics: Mapping[int, Mapping[str, Metric]], key: str) -> Surface | None:
     science = [camera.by_id[detector_id] for detector_id in metrics if detector_id in camera.science_ids]
-    values = np.array([as_finite_float(metrics[detector.id].get(key)) for detector in science], dtype=np.float64)
+    values = np.array([get_number(metrics[detector.id], key) for detector in science], dtype=np.float64)
     x_mm, y_mm = np.reshape([(detector.x_mm, detector.y_mm) for detector in science], (-1, 2)).T
     return fit_surface(*focal_plane_to_field_angle(camera, x_mm, y_mm), values) if np.isfinite(values).any() else None
 

@@ -10,7 +10,7 @@ from payloads.focus.pairs import DEFOCUS_PER_FOCUSZ, FocusSide, focus_side
 from payloads.focus.points import FocuserUnit, FocusPoint
 from payloads.focus.recognition import Sweep, find_sweeps
 from payloads.focus.sweep import ASSUMED_SCATTER, MIN_SWEEP_POINTS, FocusFit, fit_focus_sweep
-from payloads.measured import MeasuredExposure, Metric, as_finite_float
+from payloads.measured import MeasuredExposure, Metric, as_finite_float, get_number
 from payloads.verdict.features.inputs import SummaryLike
 from payloads.verdict.features.setup import read_setup
 from payloads.verdict.focus_points import MAX_COMPENSATION_MM
@@ -61,7 +61,7 @@ def split_into_sweeps(summaries: Iterable[MeasuredExposure], camera: Camera) -> 
             FocusPoint(
                 exposure_id=summary.exposure,
                 position=setup.focus_position_mm,
-                fwhm=as_finite_float(summary.metrics.get("psf_fwhm_arcsec_median")),
+                fwhm=get_number(summary.metrics, "psf_fwhm_arcsec_median"),
                 begin=setup.begin,
                 physical_filter=setup.physical_filter,
                 readout_mode=setup.readout_mode,
@@ -206,7 +206,7 @@ def compare_pair(summaries: Iterable[MeasuredExposure], camera: Camera) -> dict[
     for summary in members:
         farthest = max(members, key=lambda other: measure_pair_defocus_mm(summary, other) or 0.0)
         side = find_focus_side(summary, farthest) or find_focus_side(summary)
-        diameter = as_finite_float(summary.metrics.get(DIAMETER_METRIC))
+        diameter = get_number(summary.metrics, DIAMETER_METRIC)
         if side is None:
             raise PayloadError(
                 f"exposure {summary.exposure} is neither intra- nor extra-focal", exposure=summary.exposure

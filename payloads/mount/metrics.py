@@ -8,7 +8,7 @@ from datetime import datetime
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.measured import MeasuredExposure, Metric, as_finite_float
+from payloads.measured import MeasuredExposure, Metric, get_number
 from payloads.mount.kernels import axis_motion, mount_motion
 from rapid.definitions.exposure.models import is_on_sky
 
@@ -141,8 +141,8 @@ def hexapod_travel_metrics(
 
 def add_fwhm_share(metrics: dict[str, Metric], summary: MeasuredExposure) -> dict[str, Metric]:
     """Add the mount's percentage of the squared FWHM to the metrics, if the FWHM is known."""
-    psf_fwhm = as_finite_float(summary.metrics.get(FWHM_METRIC))
-    motion_fwhm = as_finite_float(metrics.get("mount_motion_fwhm_arcsec"))
+    psf_fwhm = get_number(summary.metrics, FWHM_METRIC)
+    motion_fwhm = get_number(metrics, "mount_motion_fwhm_arcsec")
     if psf_fwhm is None or motion_fwhm is None or psf_fwhm <= 0:
         return metrics
     return {**metrics, "mount_motion_share_percent": 100.0 * min((motion_fwhm / psf_fwhm) ** 2, 1.0)}

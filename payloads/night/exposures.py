@@ -3,7 +3,7 @@
 from datetime import datetime
 from typing import Protocol
 
-from payloads.measured import MeasuredExposure, as_finite_float
+from payloads.measured import MeasuredExposure, get_number
 from payloads.verdict.verdict import Check, LimitedQuantity, Verdict
 from rapid.definitions.exposure.times import tai_to_utc
 
@@ -48,4 +48,4 @@ def find_check(summary: NightExposure, quantity: LimitedQuantity) -> Check | Non
 def measured_transparency(summary: NightExposure) -> float | None:
     """Return the transparency that was graded, or without one the flux relative to the catalogue's prediction."""
     graded = check.value if (check := find_check(summary, LimitedQuantity.TRANSPARENCY)) else None
-    return as_finite_float(summary.metrics.get("transparency_median")) if graded is None else graded
+    return get_number(summary.metrics, "transparency_median") if graded is None else graded

@@ -5,7 +5,7 @@ from datetime import datetime
 from pydantic import Field
 
 from payloads.gaussian import SIGMA_TO_FWHM
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.night.exposures import (
     NightExposure,
     begin_utc,
@@ -57,8 +57,8 @@ def list_reported_exposures(night: Night[NightExposure], *, has_pixel_scale: boo
 def measured_fwhm(exposure: NightExposure, *, has_pixel_scale: bool) -> float | None:
     """Return an exposure's FWHM in arcseconds, or in pixels if the camera's pixel scale is unknown."""
     if has_pixel_scale:
-        return as_finite_float(exposure.metrics.get("psf_fwhm_arcsec_median"))
-    sigma_px = as_finite_float(exposure.metrics.get("psf_sigma_px_median"))
+        return get_number(exposure.metrics, "psf_fwhm_arcsec_median")
+    sigma_px = get_number(exposure.metrics, "psf_sigma_px_median")
     return sigma_px and SIGMA_TO_FWHM * sigma_px
 
 
@@ -88,7 +88,7 @@ def describe_exposure(
         reason=night.explain_grade(exposure),
         fwhm=fwhm,
         fwhm_limit=fwhm_check.limit * fwhm / fwhm_check.value if fwhm and fwhm_check and fwhm_check.value else None,
-        ellipticity=as_finite_float(exposure.metrics.get("psf_e_median")),
+        ellipticity=get_number(exposure.metrics, "psf_e_median"),
         ellipticity_limit=ellipticity_check.limit if ellipticity_check else None,
         transparency=measured_transparency(exposure),
         transparency_limit=transparency_check.limit if transparency_check else None,

@@ -5,7 +5,7 @@ from collections.abc import Iterable
 from datetime import datetime
 from typing import Any
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.night.exposures import NightExposure, begin_utc, get_exposure_time, get_filter
 from payloads.night.models import Count, Series, SeriesPoint, Spread
 from payloads.night.totals import Night, is_for_focus
@@ -113,16 +113,14 @@ def _make_focus_series(summaries: Iterable[NightExposure]) -> Series:
         start_time, metrics = begin_utc(summary), summary.metrics
         if start_time is None:
             continue
-        best = as_finite_float(metrics.get("best_focus_mm"))
-        offset = as_finite_float(metrics.get("wavefront_focus_offset_um"))
+        best = get_number(metrics, "best_focus_mm")
+        offset = get_number(metrics, "wavefront_focus_offset_um")
         if best is not None and not metrics.get("best_focus_outside_sweep"):
-            error = as_finite_float(metrics.get("best_focus_error_mm"))
+            error = get_number(metrics, "best_focus_error_mm")
             points.append(_make_point(summary, start_time, 1000.0 * best, None if error is None else 1000.0 * error))
         elif offset is not None:
             points.append(
-                _make_point(
-                    summary, start_time, offset, as_finite_float(metrics.get("wavefront_focus_offset_error_um"))
-                )
+                _make_point(summary, start_time, offset, get_number(metrics, "wavefront_focus_offset_error_um"))
             )
     title = "Best focus against command"
     return Series(quantity="focus", title=title, unit=unit_to_symbol("um"), decimals=1, points=points)

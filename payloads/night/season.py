@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 
 from pydantic import Field
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.night.exposures import NightExposure, find_check
 from payloads.night.graded import ReportedExposure, describe_exposure, measured_fwhm
 from payloads.night.models import ReportModel
@@ -172,7 +172,7 @@ def _read_effective_fraction(exposure: NightExposure) -> float | None:
 
 
 def _read_sky_variance(exposure: NightExposure, reported: ReportedExposure) -> float | None:
-    noise_e = as_finite_float(exposure.metrics.get("sky_noise_e_median"))
+    noise_e = get_number(exposure.metrics, "sky_noise_e_median")
     fwhm_px = measured_fwhm(exposure, has_pixel_scale=False)
     if not (noise_e and fwhm_px and reported.fwhm and reported.exposure_time_s):
         return None

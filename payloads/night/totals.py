@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Generic, NamedTuple, TypeVar
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.night.exposures import NightExposure, get_exposure_time, get_filter
 from payloads.night.models import LostTime
 from payloads.night.wording import join_with_and, uncapitalise
@@ -147,7 +147,7 @@ class Night(Generic[ExposureT]):
         return [
             (summary, value)
             for summary in self.exposures
-            if (value := as_finite_float(summary.metrics.get(quantity))) is not None
+            if (value := get_number(summary.metrics, quantity)) is not None
         ]
 
     def get_values_by_filter(self, quantity: str) -> dict[str | None, list[float]]:

@@ -5,7 +5,7 @@ from enum import StrEnum
 from typing import Any
 
 from payloads.focus.pairs import DEFOCUS_PER_FOCUSZ
-from payloads.measured import Metric, as_finite_float
+from payloads.measured import Metric, get_number
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.exposure.dispersers import is_dispersed
 from rapid.definitions.exposure.header_values import HeaderValues
@@ -49,6 +49,6 @@ def may_show_donuts(metrics: Mapping[str, Metric], camera: Camera) -> bool:
     """
     if not (camera.has_hexapod or camera.name in DEFOCUS_PER_FOCUSZ):
         return False
-    has_large_rings = (as_finite_float(metrics.get("ring_diameter_px")) or 0.0) > DONUT_DIAMETER_PX
+    has_large_rings = (get_number(metrics, "ring_diameter_px") or 0.0) > DONUT_DIAMETER_PX
     has_only_other_sources = bool(metrics.get("n_sources")) and not metrics.get("n_psf_stars")
     return has_large_rings or has_only_other_sources

@@ -5,7 +5,7 @@ from collections.abc import Mapping
 import cv2
 import numpy as np
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.plugin import Frame
 from payloads.quality.sky import SkyBackground
 from payloads.quality.star_field import StarField, find_scale_arcsec
@@ -43,7 +43,7 @@ def full_frame_reason(frame: Frame, field: StarField) -> str | None:
     scale_arcsec = find_scale_arcsec(frame)
 
     def metric_or_zero(name: str) -> float:
-        return as_finite_float(field.metrics.get(name)) or 0.0
+        return get_number(field.metrics, name) or 0.0
 
     if metric_or_zero("source_length_arcsec") > MAX_SOURCE_LENGTH_FRACTION * strip_height * scale_arcsec:
         return "wide or trailed stars"

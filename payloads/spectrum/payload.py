@@ -9,7 +9,7 @@ from pydantic import Field, field_validator
 
 from payloads.close_ups.cutouts import Cutout
 from payloads.mask import SAT
-from payloads.measured import as_finite_float
+from payloads.measured import as_finite_float, get_number
 from payloads.plugin import Frame, PayloadConfig
 from payloads.quality.metrics import sky_metrics
 from payloads.quality.saturation import CLIPPED_LEVEL, flag_saturation
@@ -177,7 +177,7 @@ class SpectrumQuickLook:
 
 def _get_measured_saturation(frame: Frame) -> float:
     """Return the level that `flag_saturation` has found, in the unit of the image; infinite without one."""
-    return (as_finite_float(frame.metrics.get("bleed_level_e")) or math.inf) / frame.gain
+    return (get_number(frame.metrics, "bleed_level_e") or math.inf) / frame.gain
 
 
 def _find_bleed_level(frame: Frame) -> float:

@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.verdict.actions import Advice
 from payloads.verdict.header_claims import judge_experiment
 from payloads.verdict.models import Cause, CauseKind, Evidence
@@ -72,7 +72,7 @@ def judge_verification(
         if n_failed
         else _describe_test(failures, warnings)
     )
-    median_level_e = as_finite_float(metrics.get("image_median_electron_median"))
+    median_level_e = get_number(metrics, "image_median_electron_median")
     if judgement is Judgement.BAD and image_type == "flat" and 2 * n_failed > n_amps:
         if median_level_e is not None and median_level_e < MIN_LIT_LEVEL_E:
             variant, text = "unlit", "The flat has almost no light"

@@ -9,7 +9,7 @@ import statistics
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from payloads.measured import MeasuredDetector, Metric
+from payloads.measured import MeasuredDetector, Metric, get_number
 from payloads.verification.measures import (
     AMP_MEASURES,
     DETECTOR_MEASURES,
@@ -18,7 +18,6 @@ from payloads.verification.measures import (
     AmpInputs,
     DetectorInputs,
     Statistic,
-    get_number,
     is_applicable,
 )
 from payloads.verification.models import (

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from payloads.combine.sampling import PAIR_ROW_STEP
-from payloads.measured import Metric, as_finite_float
+from payloads.measured import Metric, get_number
 from payloads.verification.models import Scope, Subject
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.models import Amp, Box
@@ -127,11 +127,6 @@ class DetectorInputs:
     metrics: Mapping[str, Metric]
     metrics_by_amp: Mapping[str, Mapping[str, Metric]]
     kind: str
-
-
-def get_number(amp_metrics: Mapping[str, Metric], name: str) -> float | None:
-    """Return a metric if it is a finite number."""
-    return as_finite_float(amp_metrics.get(name))
 
 
 def _overscans(amp: Amp) -> list[tuple[Box, int, int]]:

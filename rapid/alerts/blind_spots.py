@@ -3,7 +3,7 @@
 Without a grade there is no alert on cloud or focus, so silence would pass for a good night.
 """
 
-from payloads.measured import FAILURE_PREFIX, as_finite_float
+from payloads.measured import FAILURE_PREFIX, get_number
 from payloads.night.sun import NAUTICAL_TWILIGHT_DEG
 from payloads.verdict.causes import CauseKind
 from payloads.verdict.verdict import Judgement, UnmeasuredCode
@@ -44,7 +44,7 @@ def find_blind_spots(summary: ExposureSummary) -> dict[str, str]:
 
 def _is_mistyped_flat(summary: ExposureSummary) -> bool:
     """Return whether an exposure looks like a flat, at a time for flats. At night, a lamp may be hiding the stars."""
-    sun_altitude_deg = as_finite_float(summary.metrics.get("sun_altitude_deg"))
+    sun_altitude_deg = get_number(summary.metrics, "sun_altitude_deg")
     is_dark = sun_altitude_deg is not None and sun_altitude_deg < NAUTICAL_TWILIGHT_DEG
     return not is_dark and summary.verdict is not None and summary.verdict.main_cause == CauseKind.LOOKS_LIKE_FLAT
 

@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterable, Iterator
 from datetime import timedelta
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from rapid.alerts.exposures import AlertExposure
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
@@ -43,7 +43,7 @@ def _get_star_size(exposure: AlertExposure, pixel_arcsec: float) -> float:
         "ring_diameter_px_median": pixel_arcsec,
     }
     for name, scale in scale_by_metric.items():
-        if size := as_finite_float(exposure.values.get(name)):
+        if size := get_number(exposure.values, name):
             return size * scale
     return math.inf
 

@@ -6,7 +6,7 @@ from datetime import UTC, datetime, timedelta
 from functools import cached_property
 from typing import Any
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.night.sun import NAUTICAL_TWILIGHT_DEG, sun_altitude_deg
 from payloads.verdict.verdict import Action, Judgement
 from rapid.alerts.blind_spots import GRADE, find_blind_spots
@@ -169,7 +169,7 @@ class AlertExposure:
     @property
     def duration_s(self) -> float:
         """The exposure time in seconds; 0 if it is unknown."""
-        return as_finite_float(self.values.get("exposure_time_s")) or 0.0
+        return get_number(self.values, "exposure_time_s") or 0.0
 
     def find_grade(self, group: str) -> str | None:
         """Return the exposure's grade with regard to one group of causes; None if it gives no evidence on that group."""

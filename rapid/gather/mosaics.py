@@ -20,7 +20,7 @@ from payloads.focal_plane.binned_images import (
 from payloads.focal_plane.mosaic import BINNING, choose_overview_binning, draw_mosaic, mosaic_shape
 from payloads.focal_plane.pyramid import draw_pyramid
 from payloads.focal_plane.stretch import choose_stretch
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
@@ -68,7 +68,7 @@ def add_mosaics(
     is_sky = ImageType(summary.image_type).is_sky
     # Use coarser bins if a later version of the summary will replace the mosaic, or if only some rows were processed
     # under overload. This leaves the CPU to the workers. The display makes finer tiles on request.
-    is_partial = (as_finite_float(summary.metrics.get("measured_fraction")) or 1.0) < 1.0
+    is_partial = (get_number(summary.metrics, "measured_fraction") or 1.0) < 1.0
     binning = choose_overview_binning(camera, is_preview=summary.is_in_progress or is_partial)
     images = _load_binned(
         [result for result in detector_results if result.detector in camera.by_id],

@@ -16,7 +16,7 @@ from payloads.focus.exposures import (
     split_into_sweeps,
 )
 from payloads.focus.recognition import Sweep
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
@@ -105,7 +105,7 @@ def add_donut_pair(summary: ExposureSummary, results: ResultsStore, products: Pr
         for member in _find_series(summary, results)
         if member.metadata.group_id == summary.metadata.group_id
         and find_focus_side(member)
-        and as_finite_float(member.metrics.get(DIAMETER_METRIC))
+        and get_number(member.metrics, DIAMETER_METRIC)
     ]
     with contextlib.suppress(PayloadError):  # The image on the other side of focus has not arrived yet.
         offset = {"focus_offset_um": compare_pair(pair, load_camera(summary.camera))["focus_offset_um"]}

@@ -9,7 +9,7 @@ import numpy as np
 
 from payloads.focus.joint_documents import JointReport
 from payloads.focus.observatory_frame import find_site_detector, intrinsic_zernikes_um, rotate_to_optical_axes
-from payloads.measured import Metric, as_finite_float
+from payloads.measured import Metric, get_number
 from rapid.definitions.camera.models import Camera
 
 
@@ -94,7 +94,7 @@ def select_columns(names: Iterable[str], columns: Container[str]) -> set[str]:
 def effective_time(metrics: Mapping[str, Metric], fiducial: Fiducial, *, exposure_s: float) -> dict[str, float | None]:
     """Return the columns `EFFECTIVE_TIME` of a detector, as ``ComputeExposureSummaryStatsTask`` of pipe_tasks defines them."""
     names = ("magnitude_limit_5sigma", "psf_sigma_px", "sky_level_e", "zero_point_mag")
-    depth_mag, sigma_px, sky_e, zero_point_mag = (as_finite_float(metrics.get(name)) for name in names)
+    depth_mag, sigma_px, sky_e, zero_point_mag = (get_number(metrics, name) for name in names)
     values = (
         None if depth_mag is None else FIDUCIAL_EXPOSURE_S * 10.0 ** (0.8 * (depth_mag - fiducial.depth_mag)),
         (fiducial.psf_sigma_px / sigma_px) ** 2 if sigma_px else None,

@@ -15,7 +15,7 @@ import numpy as np
 import structlog
 
 from payloads.astrometry.matching import unproject
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from rapid.base.runtime.atomic_files import write_atomically
 from rapid.errors import StoreError
 from rapid.publish.delivery import ResultsDestination
@@ -35,8 +35,8 @@ def compute_pointing_offsets(summary: ExposureSummary) -> dict[str, float]:
     Our own metrics have the opposite sign, and are distances on the sky. These offsets are differences of coordinates,
     so the one in right ascension is not multiplied by the cosine of the declination.
     """
-    east_arcsec = as_finite_float(summary.metrics.get("pointing_offset_ra_arcsec_median"))
-    north_arcsec = as_finite_float(summary.metrics.get("pointing_offset_dec_arcsec_median"))
+    east_arcsec = get_number(summary.metrics, "pointing_offset_ra_arcsec_median")
+    north_arcsec = get_number(summary.metrics, "pointing_offset_dec_arcsec_median")
     if east_arcsec is None or north_arcsec is None:
         return {}
     header_ra_deg, header_dec_deg = summary.metadata.ra_deg, summary.metadata.dec_deg

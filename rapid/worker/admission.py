@@ -10,7 +10,7 @@ from functools import cached_property
 import structlog
 
 from payloads.combine.comparison import SERIES_SCATTER_METRIC, Comparison, MasterComparer
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.plugin import CalibPlane, Frame
 from rapid.definitions.calib_admission import COMPARED_KINDS, Admission, Standing
 from rapid.errors import NotFoundError, PayloadError, StoreError
@@ -67,7 +67,7 @@ class MasterAdmission:
             )
         if admission is None or self._kind not in COMPARED_KINDS:
             return admission
-        scatter = as_finite_float(self._frame.metrics.get(SERIES_SCATTER_METRIC)) or 0.0
+        scatter = get_number(self._frame.metrics, SERIES_SCATTER_METRIC) or 0.0
         return admission.model_copy(update={"series_scatter": scatter})
 
     def _find_requested(self) -> CalibRecord | None:

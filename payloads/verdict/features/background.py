@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 
 from payloads import quantiles
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.verdict.features.areas import MIN_USABLE_DEPTH
 from payloads.verdict.features.inputs import DetectorLike, finite_median, is_sky_level_known, read_column
 from payloads.verdict.features.models import Background, BackgroundStructure, Estimate, ExposureSetup
@@ -32,13 +32,11 @@ def measure_background(
     dark_sky_e_s
         The level of a dark sky for this camera and band, if it is known [electron/s].
     """
-    level = (
-        finite_median(read_column(rows, "sky_level_e")) if rows else as_finite_float(metrics.get("sky_level_e_median"))
-    )
+    level = finite_median(read_column(rows, "sky_level_e")) if rows else get_number(metrics, "sky_level_e_median")
     if level is None:
         return None
     illuminated_fraction, separation, moon_altitude, sun_altitude = (
-        as_finite_float(metrics.get(name))
+        get_number(metrics, name)
         for name in ("moon_illuminated_fraction", "moon_separation_deg", "moon_altitude_deg", "sun_altitude_deg")
     )
     moon_ratio = None
@@ -51,7 +49,7 @@ def measure_background(
         )
     return Background(
         level_e=level,
-        noise_e=as_finite_float(metrics.get("sky_noise_e_median")),
+        noise_e=get_number(metrics, "sky_noise_e_median"),
         is_level_known=is_sky_level_known(rows),
         crowding=_measure_crowding(rows),
         dark_level_e=dark_sky_e_s * setup.exposure_time_s if dark_sky_e_s and setup.exposure_time_s else None,

@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 
 from payloads.gaussian import MAX_HIT_FWHM_PX
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.verdict.dark_sky import find_dark_sky_e_s
 from payloads.verdict.features.areas import compare_areas, read_areas
 from payloads.verdict.features.background import measure_background
@@ -268,7 +268,7 @@ def _are_hits(psf: Psf, sources: Sources, setup: ExposureSetup) -> bool:
 
 def _read_median_transparency(metrics: Mapping[str, Any]) -> FluxMeasurement:
     """Return the photometry of a summary whose detector results are not available."""
-    transparency = as_finite_float(metrics.get("transparency_median"))
+    transparency = get_number(metrics, "transparency_median")
     if transparency is None:
         return FluxMeasurement((), reason="no CCD has measured it")
     dimming = Estimate(value=-2.5 * math.log10(max(transparency, 1e-3)))

@@ -7,7 +7,7 @@ from typing import Any, Protocol
 import numpy as np
 
 from payloads import quantiles
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.quality.area_grid import Array
 from payloads.verdict.features.models import Features
 from payloads.verdict.features.units import refer_gain_to_camera
@@ -68,7 +68,7 @@ class ReferenceExposure:
 
 def read_column(rows: Sequence[DetectorLike], metric: str) -> Array:
     """Return a metric of all detectors; NaN where it is missing."""
-    return np.array([as_finite_float(row.metrics.get(metric)) for row in rows], dtype=np.float64)
+    return np.array([get_number(row.metrics, metric) for row in rows], dtype=np.float64)
 
 
 def is_sky_level_known(rows: Sequence[DetectorLike]) -> bool:

@@ -7,7 +7,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, GuideStar
 from payloads.verdict.features.blur_budget import TRAIL_ELLIPTICITY, interpret_fit, split_elongation
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
@@ -60,17 +60,15 @@ def _may_be_hits(rows: Sequence[DetectorLike], setup: ExposureSetup) -> bool:
 
 def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup: ExposureSetup) -> Psf | None:
     """Return the median PSF, without its blur budget; None if no star was measured."""
-    fwhm = as_finite_float(metrics.get("psf_fwhm_arcsec_median"))
+    fwhm = get_number(metrics, "psf_fwhm_arcsec_median")
     if fwhm is None or fwhm <= 0:
         return None
     fwhm_px = fwhm / setup.pixel_arcsec
-    n_stars = (
-        float(np.nansum(read_column(rows, "n_psf_stars"))) or as_finite_float(metrics.get("n_psf_stars_median")) or 1.0
-    )
+    n_stars = float(np.nansum(read_column(rows, "n_psf_stars"))) or get_number(metrics, "n_psf_stars_median") or 1.0
     error_factor = _compute_error_factor(n_stars)
 
     def estimate(name: str, scatter: float, scatter_name: str = "") -> Estimate | None:
-        value, measured = (as_finite_float(metrics.get(f"{key}_median")) for key in (name, scatter_name))
+        value, measured = (get_number(metrics, f"{key}_median") for key in (name, scatter_name))
         return (
             None
             if value is None
@@ -93,7 +91,7 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
         may_be_hits=_may_be_hits(rows, setup),
         ellipticity=estimate("psf_e", STAR_SCATTER["ellipticity"], "psf_e1_scatter"),
         kurtosis=kurtosis if fwhm_px >= MIN_KURTOSIS_PX else None,
-        half_flux_radius_arcsec=as_finite_float(metrics.get("psf_hfr_arcsec_median")),
+        half_flux_radius_arcsec=get_number(metrics, "psf_hfr_arcsec_median"),
         halo=None if halo is None or n_stars < MIN_RELIABLE_STARS else Estimate(value=halo, error=halo_error or 0.0),
         asymmetry=Estimate(value=round(asymmetry, 4), error=round(error_factor * STAR_SCATTER["asymmetry"], 4))
         if asymmetry is not None and fwhm_px >= MIN_KURTOSIS_PX and has_optical_design(setup.camera)
@@ -164,9 +162,9 @@ def measure_budget(
     """Return the contributions to the FWHM, from the shapes of the stars and from any telemetry."""
     auxiliary = AuxiliaryMeasurements(
         monitor_arcsec=setup.monitor_arcsec,
-        focus_um=as_finite_float(metrics.get("wavefront_focus_offset_um")),
-        focus_error_um=as_finite_float(metrics.get("wavefront_focus_offset_error_um")),
-        mount_fwhm_arcsec=as_finite_float(metrics.get("mount_motion_fwhm_arcsec")),
+        focus_um=get_number(metrics, "wavefront_focus_offset_um"),
+        focus_error_um=get_number(metrics, "wavefront_focus_offset_error_um"),
+        mount_fwhm_arcsec=get_number(metrics, "mount_motion_fwhm_arcsec"),
         guide_star=_read_guide_star(metrics),
     )
     if rows and has_optical_design(camera.name) and psf.fwhm_px >= MIN_SAMPLED_PX:
@@ -192,7 +190,7 @@ def measure_budget(
 
 def _read_guide_star(metrics: Mapping[str, Any]) -> GuideStar | None:
     motion, jitter_x, jitter_y = (
-        as_finite_float(metrics.get(f"guider_{name}_arcsec_median")) for name in ("motion_fwhm", "jitter_x", "jitter_y")
+        get_number(metrics, f"guider_{name}_arcsec_median") for name in ("motion_fwhm", "jitter_x", "jitter_y")
     )
     if motion is None or jitter_x is None or jitter_y is None:
         return None

@@ -2,7 +2,7 @@
 
 from collections.abc import Sequence
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.quality.bands import find_band, find_wavelength_nm, standardise_fwhm
 from payloads.verdict.features.inputs import DetectorLike, SummaryLike, read_gain
 from payloads.verdict.features.models import ExposureSetup
@@ -57,18 +57,18 @@ def read_setup(summary: SummaryLike, camera: Camera, rows: Sequence[DetectorLike
         else None,
         focus_position_mm=header.focus_z_mm,
         focuser_unit=camera.headers.focus and (camera.headers.focus.unit_name, camera.headers.focus.unit_mm),
-        temperature_c=as_finite_float(summary.info.get("temperature_c")),
+        temperature_c=get_number(summary.info, "temperature_c"),
         temperature_key=summary.info.get("temperature_key"),
         pixel_arcsec=header.pixel_scale_arcsec or camera.pixel_scale_arcsec,
         unbinned_pixel_arcsec=unbinned_pixel_arcsec,
         gain=read_gain(rows, camera),
         is_gain_of_camera=True,
-        assumed_scale=as_finite_float(summary.metrics.get("assumed_scale_median")),
+        assumed_scale=get_number(summary.metrics, "assumed_scale_median"),
         has_pixel_scale=camera.has_pixel_scale,
         field_arcsec=min(x_max - x_min, y_max - y_min) * camera.plate_scale_arcsec_per_mm,
         has_hexapod=camera.has_hexapod,
         corrections=None if provenance is None else tuple(sorted({*provenance.calibs, *header.applied_calibs})),
         calib_problem=next((str(text) for row in rows if (text := row.metrics.get("calib_problem"))), None),
-        limits={name: limit for name in LimitedQuantity if (limit := as_finite_float(limits.get(name))) is not None},
+        limits={name: limit for name in LimitedQuantity if (limit := get_number(limits, name)) is not None},
         header_conflicts={conflict.code: conflict.message for conflict in header.header_conflicts},
     )

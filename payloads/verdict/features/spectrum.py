@@ -5,7 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from payloads.astrometry.catalogue import separation_deg
-from payloads.measured import as_finite_float
+from payloads.measured import as_finite_float, get_number
 from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, SummaryLike
 from payloads.verdict.features.models import Estimate, ExposureSetup, Features, Photometry, Psf, Sources, Spectrum
@@ -70,25 +70,25 @@ def _read_spectrum(metrics: Mapping[str, Any]) -> Spectrum:
     rate = as_finite_float(metrics[RATE]) or 0.0
     error = math.hypot(metrics.get("spectrum_rate_error_e_per_s") or 0.0, MIN_RELATIVE_ERROR * rate)
     return Spectrum(
-        across_px=as_finite_float(metrics.get("spectrum_trace_px")),
-        along_px=as_finite_float(metrics.get("spectrum_zero_order_px")),
+        across_px=get_number(metrics, "spectrum_trace_px"),
+        along_px=get_number(metrics, "spectrum_zero_order_px"),
         rate_e_s=Estimate(value=rate, error=error) if rate > 0 else None,
-        saturated_fraction=as_finite_float(metrics.get("spectrum_saturated_fraction")) or 0.0,
+        saturated_fraction=get_number(metrics, "spectrum_saturated_fraction") or 0.0,
         length_px=metrics.get("spectrum_length_px") or 0.0,
         is_cut_off=metrics.get("spectrum_margin_px", math.inf) < (metrics.get("spectrum_fwhm_px") or 0.0),
     )
 
 
 def _read_psf(metrics: Mapping[str, Any], spectrum: Spectrum, setup: ExposureSetup) -> Psf | None:
-    fwhm = as_finite_float(metrics.get("psf_fwhm_arcsec"))
+    fwhm = get_number(metrics, "psf_fwhm_arcsec")
     if not fwhm:
         return None
 
     rate = spectrum.rate_e_s
     error = rate.error / rate.value if rate else MIN_RELATIVE_ERROR
     fwhm_px = fwhm / setup.pixel_arcsec
-    kurtosis = as_finite_float(metrics.get("spectrum_kurtosis"))
-    ellipticity = as_finite_float(metrics.get("spectrum_star_ellipticity"))
+    kurtosis = get_number(metrics, "spectrum_kurtosis")
+    ellipticity = get_number(metrics, "spectrum_star_ellipticity")
     return Psf(
         fwhm_arcsec=Estimate(value=fwhm, error=round(error * fwhm, 5)),
         fwhm_px=round(fwhm_px, 3),

@@ -10,7 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.astrometry.matching import Pointing
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.quality.area_grid import Array
 from payloads.verdict.features.inputs import DetectorLike, read_gain
 from payloads.verdict.features.units import find_ratio
@@ -112,7 +112,7 @@ def _read_stars_once(objects: _SameObjects, pointing: Pointing, exposure_time_s:
 
 def read_or_zero(rows: Sequence[DetectorLike], metric: str) -> Array:
     """Return a metric of each result, with 0 where it was not measured."""
-    return np.array([as_finite_float(row.metrics.get(metric)) or 0.0 for row in rows])
+    return np.array([get_number(row.metrics, metric) or 0.0 for row in rows])
 
 
 def predict_errors(

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.astrometry.matching import match_points, project, unproject
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.quality import area_grid
 from payloads.quality.area_grid import MIN_STARS_PER_AREA, Array
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure
@@ -207,6 +207,4 @@ class StarMatcher:
 
 def _measured_fraction(rows: Sequence[DetectorLike]) -> float:
     """Return the fraction of the detectors' rows that were measured."""
-    return (
-        sum(as_finite_float(row.metrics.get("measured_fraction")) or 1.0 for row in rows) / len(rows) if rows else 1.0
-    )
+    return sum(get_number(row.metrics, "measured_fraction") or 1.0 for row in rows) / len(rows) if rows else 1.0

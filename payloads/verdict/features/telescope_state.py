@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.verdict.features.models import ActiveOptics, TelescopeState, Vignetting
 
 VIGNETTING_BY_HEADER_VALUE = {"PARTIALLY": Vignetting.PARTIAL, "FULLY": Vignetting.FULL}
@@ -16,7 +16,7 @@ def read_telescope_state(info: Mapping[str, Any], metrics: Mapping[str, Any]) ->
     )
 
     def read(name: str) -> float | None:
-        value = as_finite_float(metrics.get(f"mount_{name}"))
+        value = get_number(metrics, f"mount_{name}")
         return None if value is None else round(value, 4)
 
     focus_travels = [read(f"{name}_focus_travel_um") for name in ("camera_hexapod", "m2_hexapod")]

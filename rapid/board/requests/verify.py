@@ -5,7 +5,7 @@ The job that built the calib has verified it (`rapid.worker.verify`). This modul
 
 from collections.abc import Iterable, Mapping
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from payloads.verification.models import Outcome, TestResult, Verification, worst_outcome
 from rapid.board.requests.answers import AmpTest, CalibAnswer
 from rapid.stores.results.models import DetectorResult
@@ -77,9 +77,7 @@ def extract_gains(built: Iterable[DetectorResult]) -> dict[str, dict[str, float]
     """Return the gains that pairs of flats gave [electron/ADU], by detector and amp; amps without any are left out."""
     by_detector = {
         result.detector_name: {
-            amp: gain
-            for amp, row in result.amps.items()
-            if (gain := as_finite_float(row.get("gain_pair_electron_per_adu")))
+            amp: gain for amp, row in result.amps.items() if (gain := get_number(row, "gain_pair_electron_per_adu"))
         }
         for result in built
     }

@@ -7,7 +7,7 @@ from datetime import datetime, timedelta
 from hashlib import blake2b
 from itertools import zip_longest
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from rapid.definitions.calib_kinds import calib_kind, kinds_built_after
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import ImageType
@@ -114,7 +114,7 @@ def _group_sequences(summaries: Iterable[ExposureSummary]) -> list[list[Exposure
 
 def _get_requested_time_s(flat: ExposureSummary) -> float:
     """Return the time that both flats of a pair share. The measured ones differ by a millisecond."""
-    return round(as_finite_float(flat.info.get("requested_time_s")) or flat.metadata.exposure_time_s or 0.0, 3)
+    return round(get_number(flat.info, "requested_time_s") or flat.metadata.exposure_time_s or 0.0, 3)
 
 
 def _is_ramp(flats: Sequence[ExposureSummary]) -> bool:
@@ -125,7 +125,7 @@ def _is_ramp(flats: Sequence[ExposureSummary]) -> bool:
 
 def _has_steady_lamp(flats: Sequence[ExposureSummary]) -> bool:
     """Return whether the level grows with the time. Flats near the highest level are left out, as they may saturate."""
-    levels = [as_finite_float(flat.metrics.get("image_median_electron_median")) or 0.0 for flat in flats]
+    levels = [get_number(flat.metrics, "image_median_electron_median") or 0.0 for flat in flats]
     rates = [
         level / time_s
         for level, time_s in zip(levels, map(_get_requested_time_s, flats), strict=True)

@@ -9,7 +9,7 @@ overdue at its own pace. The functions are pure.
 from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
 from datetime import datetime, timedelta
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from rapid.definitions.calib_kinds import kinds_built_after
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.calib_conditions import (
@@ -214,8 +214,7 @@ def _select_similar_levels(flats: list[ExposureSummary]) -> list[ExposureSummary
     Levels differ within a sequence because twilight fades and because test flats are faint.
     """
     level_by_exposure = {
-        summary.exposure: as_finite_float(summary.metrics.get("image_median_electron_median")) or 0.0
-        for summary in flats
+        summary.exposure: get_number(summary.metrics, "image_median_electron_median") or 0.0 for summary in flats
     }
     candidate_sets = [
         [

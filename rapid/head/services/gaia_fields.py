@@ -7,7 +7,7 @@ from datetime import UTC, datetime
 
 import structlog
 
-from payloads.measured import as_finite_float
+from payloads.measured import get_number
 from rapid.base.runtime.threads import in_thread
 from rapid.definitions.exposure.models import is_on_sky
 from rapid.errors import StoreError
@@ -65,7 +65,7 @@ class GaiaPrefetcher(LeaderService):
 
     async def fetch_field(self, summary: ExposureSummary) -> None:
         """Fetch the missing sky tiles of an exposure's field, around its plate-solved position or else its header's."""
-        ra_deg, dec_deg = (as_finite_float(summary.metrics.get(f"solved_{axis}_deg_median")) for axis in ("ra", "dec"))
+        ra_deg, dec_deg = (get_number(summary.metrics, f"solved_{axis}_deg_median") for axis in ("ra", "dec"))
         if ra_deg is None or dec_deg is None:
             ra_deg, dec_deg = summary.metadata.ra_deg, summary.metadata.dec_deg
         if ra_deg is None or dec_deg is None or time.monotonic() < self._paused_until_s:
