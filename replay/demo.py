@@ -375,7 +375,7 @@ class Demo:
                 signal.signal(signal_number, _interrupt_once)
             self.supervisor.start()
             self._board = stack.enter_context(JobQueue(self.supervisor.redis_url, camera))
-            self._results = stack.enter_context(contextlib.closing(open_results(self.settings.results)))
+            self._results = stack.enter_context(open_results(self.settings.results))
             running = {"camera": camera, "raws": self.settings.raws, "redis_url": self.supervisor.redis_url}
             stack.enter_context(write_running_settings(self.settings.data, running))
             if self.is_builtin_night:  # The roles are still starting.

@@ -9,7 +9,6 @@ import math
 import os
 import sys
 from collections.abc import Mapping
-from contextlib import closing
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -247,7 +246,7 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
         )
     except RapidError as error:
         pytest.fail(f"{MARKER}: {error}", pytrace=False)
-    with closing(open_results(str(folder / "data" / "results.sqlite"))) as results:
+    with open_results(str(folder / "data" / "results.sqlite")) as results:
         failures = results.failures(replayed.manifest.camera, limit=1000)
     if options["strict"] and any(replayed.manifest.invariants.values()):
         pytest.fail(f"{MARKER}: the system violated invariants\n{_describe_violations(night, replayed)}", pytrace=False)

@@ -1,6 +1,5 @@
 """Read how many more nights of data fit into the stores, for `rapid status` and `rapid cleanup`."""
 
-from contextlib import closing
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING
 
@@ -29,5 +28,5 @@ def _make_forecasts(settings: "RoleSettings") -> list[DiskForecast]:
     from rapid.system.camera import load_and_register_camera
     from rapid.system.retention import make_forecast
 
-    with closing(open_results(settings.results)) as results:
+    with open_results(settings.results) as results:
         return make_forecast(settings, load_and_register_camera(settings.camera), results, datetime.now(UTC))

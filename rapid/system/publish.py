@@ -2,7 +2,7 @@
 
 import asyncio
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
-from contextlib import closing, suppress
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -300,7 +300,7 @@ async def run_publish(
         leadership = Leadership(role.job_queue, settings.process_name("publish"), role="publish", ttl_s=LEASE_S)
         outage_alerts = make_outage_alerts(settings, role.job_queue.instrument, is_on_duty=leadership.may_be_leader)
         async with background_tasks(outage_alerts.run()):
-            with closing(await open_results_with_retries(settings, stop)) as results:
+            with await open_results_with_retries(settings, stop) as results:
                 outage_alerts.silence_store = SilenceStore(results.engine)
                 await _run_publisher(settings, stop, role, results, leadership, parts)
 

@@ -1,7 +1,5 @@
 """The child process in which the display compares two runs; see `rapid.display.api.campaigns.compare`."""
 
-import contextlib
-
 from rapid.base.runtime.line_process import serve_lines
 from rapid.display.api.campaigns.compare import CompareResponse, CompareTask
 from rapid.display.api.campaigns.models import RunComparison
@@ -20,7 +18,7 @@ def compare(task: CompareTask) -> CompareResponse:
     tolerances = Tolerances(default=Tolerance(rel=task.rel, abs=1e-6 if task.rel else 0.0))
     runs = task.model_dump(mode="json", include={"before", "after", "nights"})
     try:
-        with contextlib.closing(open_results(task.results_url)) as results:
+        with open_results(task.results_url) as results:
             report = compare_runs(results, task.camera, tolerances=tolerances, **runs)
     except FieldError as error:
         return CompareResponse(field=error.field, reason=error.reason)

@@ -1,6 +1,5 @@
 """Check invariant I11: once nothing is due, the stored hindsight equals that of a single ordered run."""
 
-import contextlib
 import threading
 import time
 from collections.abc import Collection, Iterator
@@ -79,7 +78,7 @@ def find_unsettled_results(
         yield from problems
         return
 
-    with contextlib.closing(open_results(":memory:")) as ordered:
+    with open_results(":memory:") as ordered:
         _copy_inputs(results, ordered, exposures)
         features = FeatureStore(results.engine)
         summaries = ordered.summaries(camera, limit=None)

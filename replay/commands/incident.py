@@ -1,6 +1,5 @@
 """`rapid replay incident`: record a failure or a slow exposure, so that a replay reproduces it."""
 
-from contextlib import closing
 from pathlib import Path
 from typing import Annotated
 
@@ -52,7 +51,7 @@ def incident(
     if not settings.raws:
         raise ConfigurationError("raws", "specify where raws arrive with --raws DIR")
     camera_definition = load_and_register_camera(settings.camera)
-    with closing(open_results(settings.results)) as store:
+    with open_results(settings.results) as store:
         recording, notes = record_incident(
             subject,
             camera=camera_definition,

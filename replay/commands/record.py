@@ -3,7 +3,7 @@
 import asyncio
 import signal
 import sys
-from contextlib import closing, suppress
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
@@ -90,7 +90,7 @@ def record(
             _read_job_queue_events(redis, camera_definition.name, notes)
     else:
         notes = asyncio.run(_record_live(settings, camera_definition, day_obs=day_obs, idle_s=until_idle))
-    with closing(open_results(settings.results)) as store:
+    with open_results(settings.results) as store:
         nights = {exposure_id_to_day_obs(raw.exposure) for raw in notes.raws}
         _settle(nights, store, camera_definition, settings)
         _match_results(notes, nights, store, camera_definition, settings.raws)

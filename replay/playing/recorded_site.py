@@ -6,7 +6,6 @@ A setting that the user of the replay has made replaces the recorded one, so tha
 import contextlib
 import tempfile
 from collections.abc import Sequence
-from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -40,7 +39,7 @@ def restore_site(
 
     data = folder / "data"
     data.mkdir(exist_ok=True)
-    with closing(open_results(str(data / "results.sqlite"))) as results:
+    with open_results(str(data / "results.sqlite")) as results:
         write_rows(results, {name: [row for row in rows if row not in late_rows] for name, rows in inputs.rows.items()})
         for calib in inputs.calibs:
             if calib.calib_id not in inputs.late_calibs:

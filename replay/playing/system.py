@@ -230,7 +230,7 @@ class ReplaySystem:
                 stack.enter_context(self.bucket_proxy)
             self.supervisor.start()
             stack.callback(self.supervisor.stop)
-            self.results = stack.enter_context(contextlib.closing(open_results(self.settings.results)))
+            self.results = stack.enter_context(open_results(self.settings.results))
             self.products = DirectoryStore(Path(self.settings.products))
             self.board = stack.enter_context(
                 JobQueue(self.supervisor.redis_url, self.camera.name, outage_s=MAX_BROKER_OUTAGE_S)

@@ -1,6 +1,5 @@
 """Read what users see of a night besides its metrics: verdicts, alerts, calibs, amplifiers, tables and pictures."""
 
-import contextlib
 import json
 import math
 import zlib
@@ -180,7 +179,7 @@ def _list_alerts(summaries: Sequence[ExposureSummary], camera: Camera, settings:
         nights.setdefault(summary.day_obs, []).append(summary)
 
     for day_obs, night in nights.items():
-        with contextlib.closing(open_results("sqlite://")) as no_history:
+        with open_results("sqlite://") as no_history:
             trials = try_rules(
                 rules, no_history, camera, day_obs, telemetry=lambda _, times: [None] * len(times), summaries=night
             )

@@ -3,7 +3,6 @@
 import math
 import statistics
 from collections.abc import Iterable, Mapping, Sequence
-from contextlib import closing
 from datetime import datetime
 
 import numpy as np
@@ -88,7 +87,7 @@ def load_costs(pipeline: str, results_url: str, camera: Camera) -> JobCosts:
         return built_in_costs
     if is_missing_database(results_url):
         raise ConfigurationError("--costs-from", f"there is no results store at {results_url}")
-    with closing(open_results(results_url)) as results:
+    with open_results(results_url) as results:
         summaries = results.summaries(camera.name, limit=3 * N_EXPOSURES)
         exposures = sorted({summary.exposure for summary in summaries})[-N_EXPOSURES:]
         detector_results = [

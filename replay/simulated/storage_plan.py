@@ -1,7 +1,6 @@
 """Estimate what a night adds to each store. The sizes are those that ``bench/bench_season.py`` measures for LSSTCam."""
 
 from collections.abc import Collection
-from contextlib import closing
 from dataclasses import dataclass
 
 from rapid.base.text.byte_sizes import format_size
@@ -163,7 +162,7 @@ def plan_storage(
 
 def measure_pipeline(results_url: str, camera: Camera, pipeline: str) -> PipelineSize:
     """Return the size of a pipeline from its newest results. Of their products, only those that can expire count."""
-    with closing(open_results(results_url)) as results:
+    with open_results(results_url) as results:
         row_bytes, product_bytes = DatabaseSize(results.engine).measure_results(camera.name, pipeline)
     return PipelineSize(QUICK_LOOK.exposure, detector=StoredSize(ROW_OVERHEAD_BYTES + row_bytes, product_bytes))
 

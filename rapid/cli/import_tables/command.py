@@ -2,7 +2,7 @@
 
 import sys
 import tempfile
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 from functools import cache
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any, TextIO
@@ -149,7 +149,7 @@ def _run_plan(plan: "ImportPlan", stores: Stores, scratch: Path, *, output: Text
     is_new_store = is_missing_database(stores.settings.results)
     url = stores.settings.results if plan.is_stored else str(scratch / "results.sqlite")
     with ExitStack() as stack:
-        open_store = cache(lambda: stack.enter_context(closing(open_results(url, with_imported=True))))
+        open_store = cache(lambda: stack.enter_context(open_results(url, with_imported=True)))
         report = import_visits(
             plan, open_store, on_night=lambda night: print(describe_night(night), file=output, flush=True)
         )

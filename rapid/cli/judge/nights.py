@@ -1,6 +1,5 @@
 """Read the nights that `rapid judge` has judged from its temporary store, and say how each of them went."""
 
-import contextlib
 import os
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence
@@ -42,7 +41,7 @@ def arrange_judged(
 ) -> dict[str, list[str]]:
     """Return the files of each folder for a stacker. The parameters are those of `describe_nights`."""
     files = defaultdict(list, {exposure.summary.exposure: list(map(str, exposure.files)) for exposure in judged})
-    with contextlib.closing(open_results(str(folder / "results.sqlite"))) as results:
+    with open_results(str(folder / "results.sqlite")) as results:
         return arrange_for_stacking(results, camera.name, plan, grades=grades, find_files=files.__getitem__)
 
 
@@ -54,7 +53,7 @@ def describe_nights(camera: Camera, judged: Sequence[JudgedExposure], folder: Pa
     folder
         The folder in which `rapid.system.standalone.judge.judge_exposures` has left its results and products.
     """
-    with contextlib.closing(open_results(str(folder / "results.sqlite"))) as results:
+    with open_results(str(folder / "results.sqlite")) as results:
         for day_obs, summaries in read_nights(camera, judged, results):
             if (digest := digest_night(Night.of(summaries), camera)).exposures:
                 yield wrap_sentences([format_night_title(camera.name, day_obs), *digest.sentences])

@@ -34,7 +34,7 @@ def report_nights(
         The folder in which `rapid.system.standalone.judge.judge_exposures` has left its results and products.
     """
     products = open_products(str(folder / "products"))
-    with contextlib.closing(open_results(str(folder / "results.sqlite"))) as results:
+    with open_results(str(folder / "results.sqlite")) as results:
         printed = {(exposure.summary.exposure, exposure.summary.pipeline) for exposure in judged}
         for day_obs, summaries in read_nights(camera, judged, results):
             report = night_report(camera, results, day_obs, stored_summaries=summaries, requirements=requirements)

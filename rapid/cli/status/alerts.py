@@ -1,6 +1,5 @@
 """Read the firing alerts for `rapid status`, which must work even if the results store does not respond."""
 
-import contextlib
 from datetime import UTC, datetime
 
 from rapid.base.text.plain_text import one_line
@@ -28,7 +27,7 @@ def _read_alerts(results_url: str, camera: str) -> list[str] | None:
     from rapid.stores.results.registry import find_camera
     from rapid.stores.results.store import open_results
 
-    with contextlib.closing(open_results(results_url)) as results:
+    with open_results(results_url) as results:
         alerts = AlertStore(results.engine).list_firing(camera, now=datetime.now(UTC))
         definition = find_camera(camera)
         unsolved = read_unsolved(results, definition) if definition else []

@@ -1,6 +1,5 @@
 """Read the newest measurements for `rapid status`, which must work even if the results store does not respond."""
 
-import contextlib
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
@@ -57,7 +56,7 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResu
     from rapid.stores.results.store import open_results
 
     has_pixel_scale, day_obs = load_camera(camera).has_pixel_scale, exposure_id_to_day_obs(exposure_id)
-    with contextlib.closing(open_results(settings.results)) as results:
+    with open_results(settings.results) as results:
         summaries = results.summaries(camera, day_obs=day_obs, limit=MAX_SUMMARIES)
         days = [night for night, _ in results.nights(camera)[: MAX_EARLIER_NIGHTS + 1]]
         not_redone = describe_not_redone(results, camera, days)

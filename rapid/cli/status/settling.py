@@ -1,7 +1,5 @@
 """Read the nights that are due for `rapid status`, which must work even if the results store does not respond."""
 
-import contextlib
-
 from rapid.cli.timeouts import call_with_timeout
 from rapid.errors import RapidError
 
@@ -22,6 +20,6 @@ def _read(results_url: str, camera: str) -> dict[int, str | None]:
     from rapid.stores.results.due import DueStore
     from rapid.stores.results.store import open_results
 
-    with contextlib.closing(open_results(results_url)) as results:
+    with open_results(results_url) as results:
         errors = DueStore(results.engine).list_errors(camera, "prompt")
         return {day_obs: errors.get(day_obs) for day_obs in results.due_nights(camera)}

@@ -6,7 +6,6 @@ import math
 import signal
 import traceback
 from collections.abc import Callable, Mapping
-from contextlib import closing
 from dataclasses import replace
 from datetime import timedelta
 from functools import cached_property
@@ -114,7 +113,7 @@ class StoredTimeSpan:
         """Return the summaries of the exposures that started in the span."""
         # Add a day on each side, because a site's observing day may begin at any hour.
         days = [day_obs_at(self.begin + timedelta(days=n)) for n in range(-1, (self.end - self.begin).days + 3)]
-        with closing(open_results(self._task.site.results)) as results:
+        with open_results(self._task.site.results) as results:
             return select_main_pipeline_summaries(
                 compact_summary(summary)
                 for day_obs in days

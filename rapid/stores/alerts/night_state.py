@@ -62,5 +62,5 @@ class NightStateStore(SqlStore):
             state_changes.c.at >= to_naive_utc(start),
             state_changes.c.at < to_naive_utc(end),
         )
-        rows = self._fetch(sa.select(state_changes).where(*conditions).order_by(state_changes.c.id))
-        return [row_to_record(NightStateChange, row) for row in rows]
+        statement = sa.select(state_changes).where(*conditions).order_by(state_changes.c.id)
+        return self._fetch_records(NightStateChange, statement)

@@ -46,7 +46,7 @@ class SilenceStore(SqlStore):
     def list_since(self, camera: str, moment: datetime) -> list[Silence]:
         """Return the silences that end after a moment, the last to end first."""
         statement = sa.select(silences).where(silences.c.camera == camera, silences.c.ends_at > to_naive_utc(moment))
-        return [row_to_record(Silence, row) for row in self._fetch(statement.order_by(silences.c.ends_at.desc()))]
+        return self._fetch_records(Silence, statement.order_by(silences.c.ends_at.desc()))
 
 
 def with_silence(alert: Alert, candidates: Iterable[Silence], *, now: datetime) -> Alert:

@@ -25,7 +25,15 @@ from rapid.stores.exclusions.models import (
 )
 from rapid.stores.results import schema
 from rapid.stores.results.due_schema import mark_exposures
-from rapid.stores.results.sql import SqlStore, add_row, match_night, match_values, row_to_fields, to_naive_utc
+from rapid.stores.results.sql import (
+    SqlStore,
+    add_row,
+    match_night,
+    match_values,
+    row_to_fields,
+    to_naive_utc,
+    with_naive_times,
+)
 
 BAD_EXPOSURE_LOCK = 0x62616465
 """PostgreSQL advisory lock ("bade" in ASCII): nothing may be added between the search for duplicates and the insert."""
@@ -87,7 +95,7 @@ class SoftDeleteStore(SqlStore):
     def _add_entry(self, table: sa.Table, camera: str, author: str, now: datetime, **values: Any) -> int:
         """Add a row with its author and time, and return its id."""
         values |= {"camera": camera, "author": author[:MAX_NAME_LENGTH], "created_at": now}
-        row = {name: to_naive_utc(value) if isinstance(value, datetime) else value for name, value in values.items()}
+        row = with_naive_times(values)
         with self._begin(f"cannot write {table.name}") as connection:
             self._mark_nights(connection, row)
             return add_row(connection, table, row)

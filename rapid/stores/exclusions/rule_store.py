@@ -132,7 +132,7 @@ class RuleStore(SoftDeleteStore):
         """Return the rules, newest first; optionally with ended ones."""
         conditions = [_COLUMNS.camera == camera, *(() if with_history else (_COLUMNS.ended_at.is_(None),))]
         statement = sa.select(schema.exclusion_rule).where(*conditions).order_by(_COLUMNS.id.desc()).limit(1000)
-        return [row_to_record(ExclusionRule, row) for row in self._fetch(statement)]
+        return self._fetch_records(ExclusionRule, statement)
 
     def preview(
         self, camera: str, expression: str, *, first_day: int, last_day: int | None = None

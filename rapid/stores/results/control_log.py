@@ -12,7 +12,7 @@ from pydantic import Field
 from rapid.base.text.json_text import replace_non_finite
 from rapid.documents import FrozenModel
 from rapid.stores.results import schema
-from rapid.stores.results.sql import SqlStore, row_to_record
+from rapid.stores.results.sql import SqlStore
 
 
 class ControlChangeRecord(FrozenModel):
@@ -40,4 +40,4 @@ class ControlLog(SqlStore):
         """Return the newest changes of a camera's control state, newest first."""
         table = schema.control_change
         statement = sa.select(table).where(table.c.camera == camera).order_by(table.c.version.desc()).limit(limit)
-        return [row_to_record(ControlChangeRecord, row) for row in self._fetch(statement)]
+        return self._fetch_records(ControlChangeRecord, statement)

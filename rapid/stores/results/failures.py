@@ -9,7 +9,7 @@ from rapid.base.text.json_text import replace_non_finite
 from rapid.errors import NOT_A_RAW_CODES
 from rapid.stores.results import schema
 from rapid.stores.results.models import MAX_REASON_LENGTH, QuarantineRecord
-from rapid.stores.results.sql import SqlStore, match_night, match_values, record_to_row, row_to_record, to_naive_utc
+from rapid.stores.results.sql import SqlStore, match_night, match_values, record_to_row, to_naive_utc
 
 
 class FailureStore(SqlStore):
@@ -35,7 +35,7 @@ class FailureStore(SqlStore):
         if day_obs is not None:
             statement = statement.where(match_night(table.c.exposure, day_obs))
         statement = statement.order_by(table.c.quarantined_at.desc()).limit(limit)
-        return [row_to_record(QuarantineRecord, row) for row in self._fetch(statement)]
+        return self._fetch_records(QuarantineRecord, statement)
 
     def release_quarantine(self, camera: str, uri: str) -> None:
         """Remove a raw from quarantine after a readable file has arrived under the same name."""

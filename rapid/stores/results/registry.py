@@ -28,7 +28,6 @@ from rapid.stores.results.sql import (
     match_values,
     record_to_document,
     record_to_row,
-    row_to_record,
     to_naive_utc,
 )
 
@@ -420,8 +419,8 @@ class CalibRegistry(SqlStore):
         conditions = match_values((columns.camera, camera), (columns.calib_id, calib_id))
         if since is not None:
             conditions.append(columns.at >= to_naive_utc(since))
-        rows = self._fetch(sa.select(schema.calib_event).where(*conditions).order_by(columns.at, columns.id))
-        return [row_to_record(CalibEvent, row) for row in rows]
+        statement = sa.select(schema.calib_event).where(*conditions).order_by(columns.at, columns.id)
+        return self._fetch_records(CalibEvent, statement)
 
     def find_calib_decision(self, record: CalibRecord) -> CalibEvent | None:
         """Return the event by which a person has given a calib its state, unless that was only because of a bad input."""
@@ -436,7 +435,7 @@ class CalibRegistry(SqlStore):
 
     def calib_generation(self) -> int:
         """Return a counter that grows whenever a calib is added or changes state, so that caches can be checked quickly."""
-        return int(self._fetch(_GENERATION_QUERY)[0][0])
+        return self._fetch_count(_GENERATION_QUERY)
 
 
 def _select_calib(camera: str, calib_id: str) -> sa.Select[Any]:

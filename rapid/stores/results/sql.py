@@ -2,12 +2,12 @@
 
 import json
 import sqlite3
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from datetime import UTC, datetime
 from enum import Enum
 from functools import lru_cache
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
 import pydantic_core
 import sqlalchemy as sa
@@ -63,7 +63,7 @@ def record_to_row(table: sa.Table, record: BaseModel, **column_values: Any) -> d
         Values for further columns, or in place of the record's own.
     """
     row = {name: getattr(record, name) for name in type(record).model_fields if name in table.c} | column_values
-    row = {name: to_naive_utc(value) if isinstance(value, datetime) else value for name, value in row.items()}
+    row = with_naive_times(row)
     # PostgreSQL's driver would store the name of an enumeration's member instead of its value.
     row = {name: value.value if isinstance(value, Enum) else value for name, value in row.items()}
     return row | ({"document": record_to_document(record)} if "document" in table.c and "document" not in row else {})
@@ -165,6 +165,11 @@ def insert_for(dialect: sa.Dialect) -> Any:
     return insert_sqlite
 
 
+def with_naive_times(values: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the values of a row with each time in UTC without a zone, as the tables store it."""
+    return {name: to_naive_utc(value) if isinstance(value, datetime) else value for name, value in values.items()}
+
+
 def add_row(connection: sa.Connection, table: sa.Table, row: dict[str, Any]) -> int:
     """Insert a row and return its id.
 
@@ -190,6 +195,8 @@ def _upsert_statement(insert: Any, table: sa.Table, columns: tuple[str, ...], ke
 class SqlStore:
     """The base class of stores in SQL. Every method raises `StoreError` if the database is unavailable.
 
+    As a context manager, a store closes the connections of its engine at the end.
+
     Parameters
     ----------
     engine
@@ -198,6 +205,12 @@ class SqlStore:
 
     def __init__(self, engine: sa.Engine) -> None:
         self.engine = engine
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
 
     def close(self) -> None:
         """Close all connections."""
@@ -230,6 +243,12 @@ class SqlStore:
         with database_errors(), self.engine.connect() as connection:
             return connection.execute(statement, parameters).fetchall()
 
+    def _fetch_records(self, model: type[Record], statement: sa.Executable) -> list[Record]:
+        return [row_to_record(model, row) for row in self._fetch(statement)]
+
+    def _fetch_count(self, statement: sa.Executable) -> int:
+        return int(self._fetch(statement)[0][0])
+
     def _find(self, table: sa.Table, camera: str, row_id: int, *, what: str) -> sa.Row[Any]:
         """Return a row by its id. If the camera has none, raise `NotFoundError`, whose message calls the row ``what``."""
         rows = self._fetch(sa.select(table).where(table.c.camera == camera, table.c.id == row_id))
@@ -240,7 +259,7 @@ class SqlStore:
 
     def _insert(self, table: sa.Table, **values: Any) -> int:
         """Add one row, with its times in UTC, and return its id."""
-        row = {name: to_naive_utc(value) if isinstance(value, datetime) else value for name, value in values.items()}
+        row = with_naive_times(values)
         with self._begin(f"cannot write {table.name}") as connection:
             return add_row(connection, table, row)
 

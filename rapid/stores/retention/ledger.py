@@ -130,7 +130,7 @@ class FileLedger(SqlStore):
         column = written_file.c
         is_own = column.database_tag == self._tags["database_tag"]
         statement = sa.select(sa.func.count()).where(column.camera == camera, column.day_obs == day_obs, is_own)
-        return int(self._fetch(statement)[0][0])
+        return self._fetch_count(statement)
 
     def forget(self, keys: Iterable[str]) -> None:
         """Remove the entries of deleted files. A file that somebody then copies back is not deleted again."""

@@ -60,7 +60,7 @@ class SummaryCounter(SqlStore):
         """Return the number of a night's summaries in all runs and versions."""
         summary = schema.exposure_summary.c
         statement = sa.select(sa.func.count()).where(summary.camera == camera, summary.day_obs == day_obs)
-        return int(self._fetch(statement)[0][0])
+        return self._fetch_count(statement)
 
 
 class NightIndex(SqlStore):

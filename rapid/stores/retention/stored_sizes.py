@@ -42,7 +42,7 @@ class DatabaseSize(SqlStore):
         """Return the size of our tables with their indexes. In PostgreSQL, it includes the room that deletions have left."""
         if self.engine.dialect.name == "postgresql":
             return int(self._fetch(_POSTGRESQL_SIZE, {"tables": list(schema.metadata.tables)})[0][0])
-        return int(self._fetch(_SQLITE_SIZE)[0][0])
+        return self._fetch_count(_SQLITE_SIZE)
 
     def measure_results(self, camera: str, pipeline: str) -> tuple[float, float]:
         """Return the mean bytes of a pipeline's newest results, and of their files in the ledger. There must be some."""

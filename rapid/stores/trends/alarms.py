@@ -86,7 +86,7 @@ class AlarmStore(SqlStore):
     def n_open(self, camera: str) -> int:
         """Return how many alarms of a camera are open."""
         count = sa.select(sa.func.count()).select_from(trend_alarm)
-        return int(self._fetch(count.where(_ALARM.camera == camera, _ALARM.state == AlarmState.OPEN.value))[0][0])
+        return self._fetch_count(count.where(_ALARM.camera == camera, _ALARM.state == AlarmState.OPEN.value))
 
     def get(self, camera: str, alarm_id: int) -> Alarm:
         """Return one alarm; raises `NotFoundError` if the camera has none with that id."""

@@ -153,7 +153,7 @@ async def judge_exposures(
     n_processes = min(n_workers, 1 + sum(len(exposure.raws) for exposure in exposures) // MIN_JOBS_PER_PROCESS)
     fork_payload_processes(n_processes)
     end_startup()
-    with contextlib.closing(open_results(child_settings.results_url)) as results:
+    with open_results(child_settings.results_url) as results:
         products = open_products(child_settings.products_url)
         summary_maker = SummaryMaker(
             results,

@@ -99,7 +99,7 @@ class OutputsRecorder:
         folder = self._exchange.folder / name
         folder.mkdir()
         settings = self._settings.model_copy(update={"results_url": str(folder / "results.sqlite")})
-        with contextlib.closing(open_results(settings.results)) as store:
+        with open_results(settings.results) as store:
             yield RecordedRole(settings, store, folder, self._report_wait), store
 
     def _list_firing(self) -> dict[int, str]:
@@ -116,7 +116,7 @@ class OutputsRecorder:
 
 async def _serve(settings: RoleSettings) -> None:
     stop = stop_on_signals()
-    with contextlib.closing(open_results(settings.results)) as results:
+    with open_results(settings.results) as results:
         await run_unless_set(stop, work=OutputsRecorder(settings, results).run())
     await stop.wait()  # The supervisor would start the process again.
 

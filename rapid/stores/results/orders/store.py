@@ -6,7 +6,7 @@ import sqlalchemy as sa
 
 from rapid.stores.results.log_schema import cluster_order, supervisor
 from rapid.stores.results.orders.models import ClusterOrder, OrderKind, OrderSpec, OrderState, SupervisorRecord
-from rapid.stores.results.sql import SqlStore, match_values, row_to_record, to_naive_utc
+from rapid.stores.results.sql import SqlStore, match_values, to_naive_utc
 
 ORDER_TIMEOUT_S = 60.0
 """An order expires after this time, so that it is not carried out unexpectedly when a head or supervisor returns."""
@@ -43,16 +43,13 @@ class ClusterOrderStore(SqlStore):
             (columns.camera, camera), (columns.state, OrderState.WAITING.value), (columns.target, target)
         )
         statement = sa.select(cluster_order).where(*conditions, columns.kind.in_(sorted(kind.value for kind in kinds)))
-        rows = self._fetch(statement.order_by(columns.id))
-        return [row_to_record(ClusterOrder, row) for row in rows]
+        return self._fetch_records(ClusterOrder, statement.order_by(columns.id))
 
     def recent(self, camera: str, *, limit: int = 50) -> list[ClusterOrder]:
         """Return the newest orders, newest first."""
         columns = cluster_order.c
-        rows = self._fetch(
-            sa.select(cluster_order).where(columns.camera == camera).order_by(columns.id.desc()).limit(limit)
-        )
-        return [row_to_record(ClusterOrder, row) for row in rows]
+        statement = sa.select(cluster_order).where(columns.camera == camera).order_by(columns.id.desc()).limit(limit)
+        return self._fetch_records(ClusterOrder, statement)
 
     def expire(self, camera: str, *, now: datetime) -> int:
         """Mark the orders that no process executed in time as expired; return their number."""
@@ -82,7 +79,7 @@ class ClusterOrderStore(SqlStore):
         """Return the running supervisors, by name."""
         columns = supervisor.c
         since = to_naive_utc(now - timedelta(seconds=SUPERVISOR_TIMEOUT_S))
-        rows = self._fetch(
+        statement = (
             sa.select(supervisor).where(columns.camera == camera, columns.seen_at > since).order_by(columns.name)
         )
-        return [row_to_record(SupervisorRecord, row) for row in rows]
+        return self._fetch_records(SupervisorRecord, statement)
