@@ -28,6 +28,7 @@ from rich.text import Text
 from payloads.kernel import store
 from payloads.measured import get_number
 from payloads.verdict.verdict import Judgement, Verdict
+from rapid.base.runtime.numbers import is_number
 from rapid.base.text.plain_text import get_raw_stdout
 from rapid.base.text.plurals import pluralize
 from rapid.board.control.store import ControlStore
@@ -127,7 +128,7 @@ def progress_table(progress: NightProgress, preparing: str = "") -> Table:
 
 
 def _format_number(value: object, digits: int = 2) -> str:
-    return f"{value:.{digits}f}" if isinstance(value, int | float) and not isinstance(value, bool) else "—"
+    return f"{value:.{digits}f}" if is_number(value) else "—"
 
 
 def verdict_lines(summary: ExposureSummary) -> Table:

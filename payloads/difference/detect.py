@@ -8,6 +8,7 @@ import sep
 from numpy.typing import NDArray
 
 from payloads.gaussian import SIGMA_TO_FWHM
+from rapid.base.runtime.numbers import clamp
 
 SEP_PIXEL_STACK_SIZE = 2_000_000
 """Size of sep's buffer for pixels above threshold, used only if the default of 300000 overflows. Every call allocates
@@ -65,7 +66,7 @@ def interpolate_peak(image: NDArray[np.float32], x: int, y: int) -> tuple[float,
     """
     height, width = image.shape
     if not (0 < x < width - 1 and 0 < y < height - 1):
-        return float(x), float(y), float(image[min(max(y, 0), height - 1), min(max(x, 0), width - 1)])
+        return float(x), float(y), float(image[clamp(y, 0, height - 1), clamp(x, 0, width - 1)])
     central_value = float(image[y, x])
     shifts, height_correction = [], 0.0
     for low, high in (
@@ -75,7 +76,7 @@ def interpolate_peak(image: NDArray[np.float32], x: int, y: int) -> tuple[float,
         curvature = low + high - 2.0 * central_value
         slope = 0.5 * (high - low)
         shift = -slope / curvature if curvature != 0 else 0.0
-        shift = min(max(shift, -0.5), 0.5)
+        shift = clamp(shift, -0.5, 0.5)
         shifts.append(shift)
         height_correction += slope * shift + 0.5 * curvature * shift * shift
     return x + shifts[0], y + shifts[1], central_value + height_correction

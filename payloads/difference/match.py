@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.difference.kernels import convolve_separable
+from rapid.base.runtime.numbers import clamp
 
 Kernel = list[tuple[NDArray[np.float32], NDArray[np.float32]]]
 """A kernel as a sum of separable terms. Each term is a pair of 1-D profiles, along y and along x."""
@@ -66,7 +67,7 @@ def smooth(image: NDArray[np.float32], sigma_px: float) -> NDArray[np.float32]:
 def make_basis(sigma_px: float, degrees: tuple[int, ...]) -> Kernel:
     """Return the basis functions of the kernel, all of the same size."""
     widest = max(width for width, degree in zip(BASIS_WIDTHS, degrees, strict=True) if degree >= 0) * sigma_px
-    radius = min(max(math.ceil(3.0 * widest), 3), MAX_KERNEL_RADIUS_PX)
+    radius = clamp(math.ceil(3.0 * widest), 3, MAX_KERNEL_RADIUS_PX)
     return [
         (gaussian(width * sigma_px, radius, q), gaussian(width * sigma_px, radius, p))
         for width, degree in zip(BASIS_WIDTHS, degrees, strict=True)

@@ -15,6 +15,7 @@ from numpy.typing import ArrayLike, NDArray
 
 from payloads.astrometry.catalogue import separation_deg
 from payloads.astrometry.matching import project, unproject
+from rapid.base.runtime.numbers import clamp
 
 TILE_DEG = 0.25
 """Size of a tile. A detector of LSSTCam is 0.22 degrees wide and overlaps four tiles, rarely five or six."""
@@ -63,7 +64,7 @@ def find_tile(ra_deg: float, dec_deg: float) -> Tile:
     >>> find_tile(60.0, -30.0), find_tile(-0.0001, 90.0)
     (Tile(zone=240, number=208), Tile(zone=719, number=6))
     """
-    zone = min(max(math.floor((dec_deg + 90.0) / TILE_DEG), 0), N_ZONES - 1)
+    zone = clamp(math.floor((dec_deg + 90.0) / TILE_DEG), 0, N_ZONES - 1)
     n_tiles = count_zone_tiles(zone)
     return Tile(zone, min(math.floor(ra_deg % 360.0 / 360.0 * n_tiles), n_tiles - 1))
 

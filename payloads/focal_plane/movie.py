@@ -17,6 +17,7 @@ from pydantic import Field
 from payloads.measured import MeasuredExposure
 from payloads.movie import encode
 from rapid.base.runtime.mappings import select_keys
+from rapid.base.runtime.numbers import clamp
 from rapid.base.runtime.scratch import find_scratch_folder
 from rapid.definitions.exposure.names import short_name_exposure
 from rapid.documents import FrozenModel
@@ -85,7 +86,7 @@ def format_caption(summary: MeasuredExposure) -> str:
 
 def choose_frame_rate(n_frames: int) -> int:
     """Return the frames per second for a movie with this number of frames."""
-    return min(max(MIN_FRAME_RATE, round(n_frames / MAX_DURATION_S)), MAX_FRAME_RATE)
+    return clamp(MIN_FRAME_RATE, round(n_frames / MAX_DURATION_S), MAX_FRAME_RATE)
 
 
 class FrameStore:

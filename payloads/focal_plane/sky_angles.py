@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.measured import Metric
+from rapid.base.runtime.numbers import wrap_to_180_deg
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.sky_position import altitude_at_hour_angle
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
@@ -54,7 +55,7 @@ def zenith_angle_deg(
         -math.sin(azimuth) * math.cos(latitude),
         math.sin(latitude) * math.cos(elevation) - math.cos(latitude) * math.sin(elevation) * math.cos(azimuth),
     )
-    return (parity * (math.degrees(parallactic) - rotator_angle_deg) + 180.0) % 360.0 - 180.0
+    return wrap_to_180_deg(parity * (math.degrees(parallactic) - rotator_angle_deg))
 
 
 def find_zenith_direction(info: Mapping[str, Any], camera: Camera) -> float | None:

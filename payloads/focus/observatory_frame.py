@@ -16,6 +16,7 @@ from payloads.focal_plane.sky_angles import find_zenith_direction
 from payloads.focus import zernike
 from payloads.focus.joint_documents import JointReport, SiteWavefront
 from payloads.focus.optics import intrinsic_zernikes_m
+from rapid.base.runtime.numbers import wrap_to_180_deg
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 
 
@@ -39,7 +40,7 @@ def physical_rotator_deg(info: Mapping[str, Any], camera: Camera) -> float | Non
     As in ``donut_viz``, it is the parallactic angle minus the camera's position angle on the sky, minus 90 degrees.
     """
     zenith_deg = find_zenith_direction(info, camera)
-    return None if zenith_deg is None else (camera.parity * zenith_deg - 90.0 + 180.0) % 360.0 - 180.0
+    return None if zenith_deg is None else wrap_to_180_deg(camera.parity * zenith_deg - 90.0)
 
 
 def rotate_to_optical_axes(

@@ -21,6 +21,7 @@ from itertools import compress, groupby, pairwise, takewhile
 
 from payloads.focus.points import FocusPoint
 from payloads.focus.sweep import ASSUMED_SCATTER, MIN_SWEEP_POINTS, FocusFit, fit_focus_sweep
+from rapid.base.runtime.numbers import clamp
 from rapid.errors import PayloadError
 
 MAX_INTERVAL, MAX_LABELLED_INTERVAL = timedelta(minutes=5), timedelta(minutes=30)
@@ -87,7 +88,7 @@ class Sweep:
         """The size of stars at best focus. The curve's own minimum is poorly constrained by a coarse sweep."""
         smallest = min((point.size for point in self.points if point.size), default=None)
         fitted = self.best and self.best.best_fwhm_arcsec
-        return smallest and min(max(fitted or 0.0, smallest / (1.0 + ASSUMED_SCATTER)), smallest * MIN_STEP_EFFECT)
+        return smallest and clamp(fitted or 0.0, smallest / (1.0 + ASSUMED_SCATTER), smallest * MIN_STEP_EFFECT)
 
     @property
     def temperature_c(self) -> float | None:

@@ -1,12 +1,13 @@
 """The RUN collection that keeps a pipeline's outputs: its name, its chain, its provenance, and writes to it."""
 
 import contextlib
-import hashlib
 import json
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cache
 from typing import Any
+
+from rapid.base.text.checksums import sha256_hex
 
 PACKAGES_DATASET_TYPE = "packages"
 """Dataset type in which ``pipetask`` records the software versions of a run."""
@@ -45,7 +46,7 @@ def installed_packages() -> Any:
 def make_run_name(chain: str, configuration: object) -> str:
     """Return a run name within a chain, from a hash of software versions and configuration, so all processes agree."""
     text = json.dumps([dict(installed_packages()), configuration], sort_keys=True)
-    return f"{chain}/{hashlib.sha256(text.encode()).hexdigest()[:12]}"
+    return f"{chain}/{sha256_hex(text)[:12]}"
 
 
 def make_derived_ref(dataset_type: Any, data_id: Any, run: str) -> Any:

@@ -1,10 +1,10 @@
 """Read a pipeline of PipelineTasks, and import the LSST middleware (``pipe_base``, ``daf_butler``) at its first use."""
 
-import hashlib
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from rapid.base.text.checksums import sha256_hex
 from rapid.errors import PayloadError
 
 
@@ -77,7 +77,7 @@ def load_pipeline(uri: str, overrides: Mapping[str, Mapping[str, Any]], *, save_
     except Exception as error:
         message = f"the pipeline {uri} cannot be used: {format_error_chain(error)}"
         raise PayloadError(message, pipeline=uri) from error
-    checksum = hashlib.sha256(configuration_text.encode()).hexdigest()
+    checksum = sha256_hex(configuration_text)
     return LoadedPipeline(graph, f"lsst_pipeline {','.join(graph.tasks)} sha256:{checksum[:16]}")
 
 

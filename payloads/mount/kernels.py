@@ -6,6 +6,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import SIGMA_TO_FWHM
+from rapid.base.runtime.numbers import wrap_to_180_deg
 
 ARCSEC_PER_DEG = 3600.0
 POLYNOMIAL_DEGREE = 4
@@ -85,7 +86,7 @@ def tracking_error(
     # The azimuth wraps by 360 degrees at north.
     actual = np.rad2deg(np.unwrap(np.deg2rad(actual_deg)))
     if demand_deg is not None:
-        error = (actual_deg - demand_deg + 180.0) % 360.0 - 180.0
+        error = wrap_to_180_deg(actual_deg - demand_deg)
     else:
         error = actual - np.polynomial.Polynomial.fit(time_s, actual, POLYNOMIAL_DEGREE)(time_s)
     if not np.isfinite(error).all():

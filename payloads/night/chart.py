@@ -17,6 +17,7 @@ from payloads.night.graded import ReportedExposure
 from payloads.night.models import Series
 from payloads.night.targets import UNNAMED_ROW, name_target
 from payloads.verdict.verdict import Judgement
+from rapid.base.runtime.numbers import clamp
 from rapid.base.text.plurals import pluralize
 
 NARROW_PX, WIDE_PX = 300, 640
@@ -231,7 +232,7 @@ def _draw_panel(title: str, points: Sequence[_Point], *, top: int) -> Iterator[s
     low, high, plot_top, height = low - pad, high + pad, top + ROW_PX + 3, PANEL_PX - ROW_PX - 3
 
     def to_y(value: float) -> float:
-        return height * min(max((high - value) / (high - low), 0.0), 1.0)
+        return height * clamp((high - value) / (high - low), 0.0, 1.0)
 
     yield f'<text class="title" y="{plot_top - 6}">{escape(title)}</text>'
     for tick in round_ticks(low, high, 4):

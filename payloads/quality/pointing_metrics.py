@@ -13,6 +13,7 @@ from payloads.astrometry.matching import (
     unproject,
 )
 from payloads.plugin import Frame, Metric
+from rapid.base.runtime.numbers import wrap_to_180_deg
 
 
 def describe_discrepancy(solution: AstrometricSolution, frame: Frame) -> str | None:
@@ -54,7 +55,7 @@ def make_astrometry_metrics(frame: Frame, solution: AstrometricSolution) -> dict
     shift = (match.apply(point) - point)[0]
     stars, references, catalogue = match.point_indices, match.reference_indices, solution.catalogue
     dec_deg = catalogue.dec_deg[references]
-    east_deg = (solution.ra_deg[stars] - catalogue.ra_deg[references] + 180.0) % 360.0 - 180.0
+    east_deg = wrap_to_180_deg(solution.ra_deg[stars] - catalogue.ra_deg[references])
     offsets_arcsec = 3600.0 * np.hypot(east_deg * np.cos(np.radians(dec_deg)), solution.dec_deg[stars] - dec_deg)
     return {
         "astrometry_offset_mean_arcsec": float(offsets_arcsec.mean()) if len(stars) else None,

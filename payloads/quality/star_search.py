@@ -22,6 +22,7 @@ from payloads.quality.stars import (
     measure_moments,
 )
 from payloads.quantiles import median
+from rapid.base.runtime.numbers import clamp
 
 N_SOURCES_FOR_SIZE_GUESS = 100
 """Number of brightest sources whose median size is the initial value for the adaptive moments."""
@@ -172,7 +173,7 @@ class StarSearch:
         stars = measure(x, y)
         ring_excess = stars.background - sky_level_at(self.sky, stars.x, stars.y)
         fitted_fraction = float(ring_excess @ stars.peak) / max(float(stars.peak @ stars.peak), 1e-30)
-        wing_fraction = min(max(fitted_fraction, 0.0), MAX_WING_FRACTION)
+        wing_fraction = clamp(fitted_fraction, 0.0, MAX_WING_FRACTION)
         return measure(stars.x, stars.y, level=stars.background - wing_fraction * stars.peak)
 
     def _mark_psf_stars(self, stars: Stars) -> Stars:

@@ -27,7 +27,7 @@ from payloads.raw.camera_layout import (
 from payloads.raw.camera_lines import GUESS_MARKER, format_value_line, to_flow_yaml
 from payloads.raw.camera_mosaic import find_mosaic
 from payloads.raw.camera_optics import format_optics_lines
-from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_image_type
+from payloads.raw.camera_samples import SampleRaw, choose_samples, read_header_values, read_image_type
 from payloads.raw.camera_site import format_site_lines
 from payloads.raw.known_instruments import InstrumentPreset, find_instrument
 from rapid.definitions.camera.guesses import WRITTEN_MARKER
@@ -109,11 +109,7 @@ def infer_definition(instrument: str, files: Sequence[SampleRaw], *, name: str =
     noise_adu = next(filter(None, (_measure_first_amp_noise(raw, layout) for raw in unlit_first)), None)
     exposure_name_prefix = (re.sub(r"[^A-Z]", "", name.upper()) + "XX")[:2]
     filters = sorted(
-        {
-            filter_name
-            for _, raw in files
-            if (filter_name := read_filter(HeaderValues(merged_header(raw)), instrument_preset))
-        }
+        {filter_name for _, raw in files if (filter_name := read_filter(read_header_values(raw), instrument_preset))}
     )
     if header_preset == "decam":
         filters = sorted({filter_name.split()[0] for filter_name in filters})
@@ -205,7 +201,7 @@ def _readout_line(files: Sequence[SampleRaw], layout: InferredLayout, values: He
     """
     sky_raws = [structure for _, structure in files if read_image_type(structure).is_sky]
     modes = Counter(
-        read_readout(HeaderValues(merged_header(raw))).model_copy(update={"optics": None})
+        read_readout(read_header_values(raw)).model_copy(update={"optics": None})
         for raw in sky_raws or [structure for _, structure in files]
     )
     per_detector_fields = {"size", "origin", "section", "gain", "offset"} if len(layout.detectors) > 1 else set()
@@ -229,7 +225,7 @@ def _measure_gain_in_flats(files: Sequence[SampleRaw], layout: InferredLayout) -
         [raw for _, raw in files if read_image_type(raw) is image_type]
         for image_type in (ImageType.FLAT, ImageType.BIAS)
     )
-    filters = [HeaderValues(merged_header(raw)).text(*FILTER_KEYS) for raw in flats]
+    filters = [read_header_values(raw).text(*FILTER_KEYS) for raw in flats]
     pairs = [flats[n : n + 2] for n in range(len(flats) - 1) if filters[n] == filters[n + 1]]
     gains = [gain for pair in pairs[:3] if (gain := measure_gain(pair, biases, layout.types[0].amps[0]))]
     return float(f"{statistics.median(gains):.3g}") if gains else None

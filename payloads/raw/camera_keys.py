@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from payloads.raw.camera_lines import GUESS_MARKER, to_flow_yaml
-from payloads.raw.camera_samples import SampleRaw, merged_header
+from payloads.raw.camera_samples import SampleRaw, merged_header, read_header_values
 from payloads.raw.known_instruments import InstrumentPreset
 from rapid.definitions.camera.headers import TimeKey
 from rapid.definitions.exposure.common_keys import (
@@ -112,7 +112,7 @@ def format_header_lines(
         guess = f"exposure_time_s: {time_key}" if time_key else "# exposure_time_s: KEY"
         lines.append(f"  {guess}  {GUESS_MARKER} key of the exposure time [s]")
     for key in IMAGE_TYPE_KEYS:
-        type_names = {HeaderValues(merged_header(raw)).text(key) for _, raw in files}
+        type_names = {read_header_values(raw).text(key) for _, raw in files}
         unknown_types = sorted(
             type_name for type_name in type_names if type_name and parse_image_type(type_name) is ImageType.UNKNOWN
         )
@@ -195,7 +195,7 @@ def _find_text_key(structure: FitsStructure, pattern: re.Pattern[str]) -> str | 
 
 def _numbering_line(files: Sequence[SampleRaw]) -> str:
     """Return the YAML that says how exposures are numbered. A key is used only if its values do not repeat."""
-    headers = [HeaderValues(merged_header(raw)) for _, raw in files]
+    headers = [read_header_values(raw) for _, raw in files]
     for key in EXPOSURE_NUMBER_KEYS:
         numbers = [values.integer(key) for values in headers]
         if None not in numbers and len(set(numbers)) == len(files):

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from payloads.raw.camera_samples import SampleRaw, merged_header, read_image_type
+from payloads.raw.camera_samples import SampleRaw, merged_header, read_header_values, read_image_type
 from payloads.raw.segments import drop_auxiliary_images, image_shape
 from rapid.definitions.exposure.common_keys import FILTER_KEYS, find_begin
 from rapid.definitions.exposure.fits_header import Hdu
@@ -42,7 +42,7 @@ class Mosaic(NamedTuple):
 
 
 def _read(sample: SampleRaw) -> HeaderValues:
-    return HeaderValues(merged_header(sample[1]))
+    return read_header_values(sample[1])
 
 
 def list_detector_keys(files: Sequence[SampleRaw]) -> list[str]:

@@ -43,7 +43,7 @@ def choose_samples(files: Sequence[SampleRaw]) -> tuple[list[SampleRaw], list[Pa
 
 def has_wcs(structure: FitsStructure) -> bool:
     """Return whether a raw has the matrix of a WCS, as a plate solver writes it."""
-    return bool(pixel_area_deg2(HeaderValues(merged_header(structure))))
+    return bool(pixel_area_deg2(read_header_values(structure)))
 
 
 def merged_header(structure: FitsStructure) -> dict[str, Any]:
@@ -51,7 +51,12 @@ def merged_header(structure: FitsStructure) -> dict[str, Any]:
     return merge_headers(structure.primary, structure.images[0].header if structure.images else {})
 
 
+def read_header_values(structure: FitsStructure) -> HeaderValues:
+    """Return typed access to the `merged_header` of a raw."""
+    return HeaderValues(merged_header(structure))
+
+
 def read_image_type(structure: FitsStructure) -> ImageType:
     """Return the image type of a raw from the usual keys."""
-    values = HeaderValues(merged_header(structure))
+    values = read_header_values(structure)
     return parse_image_type(*(values.text(key) for key in IMAGE_TYPE_KEYS))

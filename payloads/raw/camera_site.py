@@ -12,8 +12,9 @@ import erfa
 import numpy as np
 
 from payloads.raw.camera_lines import GUESS_MARKER, format_value_line
-from payloads.raw.camera_samples import SampleRaw, merged_header, read_image_type
+from payloads.raw.camera_samples import SampleRaw, read_header_values, read_image_type
 from payloads.raw.known_instruments import InstrumentPreset
+from rapid.base.runtime.numbers import wrap_to_180_deg
 from rapid.definitions.exposure.airmass_check import (
     LATITUDE_KEYS,
     TimeAndPointing,
@@ -54,11 +55,11 @@ def derive_longitude(exposures: Sequence[SkyExposure]) -> float | None:
             longitudes_deg.append(sidereal_deg - Site(0.0, 0.0).sidereal_time_deg(observation.begin_utc))
     if not longitudes_deg:
         return None
-    offsets_deg = [_wrap_to_180_deg(longitude_deg - longitudes_deg[0]) for longitude_deg in longitudes_deg]
+    offsets_deg = [wrap_to_180_deg(longitude_deg - longitudes_deg[0]) for longitude_deg in longitudes_deg]
     median_deg = statistics.median(offsets_deg)
     if max(abs(offset_deg - median_deg) for offset_deg in offsets_deg) > MAX_LONGITUDE_SCATTER_DEG:
         return None
-    return round(_wrap_to_180_deg(longitudes_deg[0] + median_deg), 1)
+    return round(wrap_to_180_deg(longitudes_deg[0] + median_deg), 1)
 
 
 def derive_latitude(exposures: Sequence[SkyExposure], longitude_deg: float) -> float | None:
@@ -97,10 +98,6 @@ def _read_sidereal_time(values: HeaderValues, observation: TimeAndPointing) -> f
     hour_angle_deg = read_hour_angle(values)
     # An hour angle of zero is ignored, because it is more often a placeholder than a measurement.
     return observation.ra_deg + hour_angle_deg if hour_angle_deg and observation.ra_deg is not None else None
-
-
-def _wrap_to_180_deg(angle_deg: float) -> float:
-    return (angle_deg + 180.0) % 360.0 - 180.0
 
 
 def format_site_lines(files: Sequence[SampleRaw], values: HeaderValues, preset: InstrumentPreset) -> list[str]:
@@ -182,7 +179,7 @@ def _list_sky_exposures(files: Sequence[SampleRaw]) -> list[SkyExposure]:
     exposures = []
     for _, structure in files:
         if read_image_type(structure).is_sky:
-            values = HeaderValues(merged_header(structure))
+            values = read_header_values(structure)
             exposure_time_s = values.number(*EXPOSURE_TIME_KEYS, low=0.0, high=1e5)
             exposures.append((values, TimeAndPointing(find_begin(values), exposure_time_s, *find_pointing(values))))
     return exposures

@@ -16,6 +16,7 @@ from payloads.verdict.requirements import Requirement
 from payloads.verdict.signals import BaselineQuantity, Signals
 from payloads.verdict.star_shapes import has_rings, has_trails
 from payloads.verdict.verdict import Check, NotMeasured, UnmeasuredCode
+from rapid.base.runtime.numbers import clamp
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.xisf_files import FULL_SCALE_ADU
@@ -186,7 +187,7 @@ def _check_ellipticity(signals: Signals) -> Check | None:
     limit = usual.value + signals.thresholds.significance * max(usual.scatter, error)
     # Coma makes defocused stars lopsided, so only the elongation beyond that of the defocused series counts.
     shift = max(0.0, signals.focus.steady_ellipticity - usual.value)
-    limit = min(max(limit, GOOD_ELLIPTICITY[0]), GOOD_ELLIPTICITY[1]) + shift
+    limit = clamp(limit, GOOD_ELLIPTICITY[0], GOOD_ELLIPTICITY[1]) + shift
     bad_limit = BAD_ELLIPTICITY + error + shift
     if signals.features.has_doubtful_psf:
         limit, bad_limit = limit + error, math.inf

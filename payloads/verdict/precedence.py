@@ -13,6 +13,7 @@ from payloads.verdict.models import Cause
 from payloads.verdict.rules import RULES, Finding
 from payloads.verdict.signals import Signals
 from payloads.verdict.verdict import Check, find_explanation
+from rapid.base.runtime.numbers import clamp
 
 MIN_EXPLAINED_FRACTION = 0.5
 """Fraction of a general cause's loss that more specific causes must have together, in order to replace it."""
@@ -56,7 +57,7 @@ class Diagnosis:
         if self.is_failure:
             self.loss = self.cost = 1.0
         if finding.loss is not None:
-            self.loss = round(min(max(finding.loss, 0.0), 1.0), 3)
+            self.loss = round(clamp(finding.loss, 0.0, 1.0), 3)
 
         claim = UNKNOWN_CLAIM if self.loss is None else self.loss
         self.claims = dict.fromkeys(finding.factors, claim)

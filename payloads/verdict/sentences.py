@@ -11,6 +11,7 @@ from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.precedence import Diagnosis
 from payloads.verdict.requirements import Requirement
 from payloads.verdict.verdict import Check
+from rapid.base.text.plain_text import collapse_whitespace
 from rapid.definitions.metrics import describe
 
 FORMATS: dict[str, Callable[[Any], str]] = {
@@ -64,7 +65,7 @@ def describe_cause(diagnosis: Diagnosis, features: Features) -> Cause:
 def describe_site_cause(check: Check, requirement: Requirement) -> Cause:
     """Return the cause for a metric that misses its limit, in the words of the site."""
     title = describe(check.requirement).title
-    action = " ".join(requirement.action.split())
+    action = collapse_whitespace(requirement.action)
     return Cause(
         kind=CauseKind.SITE_LIMIT,
         variant=check.requirement,

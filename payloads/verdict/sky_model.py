@@ -4,6 +4,8 @@ import math
 
 import numpy as np
 
+from rapid.base.runtime.numbers import clamp
+
 TWILIGHT_SUN_DEG = -18.0
 TWILIGHT_MAG_PER_DEG = 1.0
 """Growth of twilight with the sun's altitude. At `TWILIGHT_SUN_DEG` it adds at most as much as a dark sky."""
@@ -34,7 +36,7 @@ def predict_moon_ratio(
     """
     if altitude_deg is not None and altitude_deg <= 0:
         return 1.0
-    phase = math.degrees(math.acos(min(max(2.0 * illuminated_fraction - 1.0, -1.0), 1.0)))
+    phase = math.degrees(math.acos(clamp(2.0 * illuminated_fraction - 1.0, -1.0, 1.0)))
     moon = 10.0 ** (-0.4 * (3.84 + 0.026 * phase + 4e-9 * phase**4))
     scattering = 10.0**5.36 * (1.06 + math.cos(math.radians(separation_deg)) ** 2)
     scattering += 10.0 ** (6.15 - separation_deg / 40.0)

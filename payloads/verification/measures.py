@@ -16,6 +16,7 @@ from payloads.combine.sampling import PAIR_ROW_STEP
 from payloads.measured import Metric, get_number
 from payloads.verification.models import Scope, Subject
 from rapid.base.runtime.lazy_modules import lazy_module
+from rapid.base.runtime.numbers import clamp
 from rapid.definitions.camera.models import Amp, Box
 
 if TYPE_CHECKING:
@@ -282,7 +283,7 @@ def _excess_noise(inputs: AmpInputs) -> Statistic:
     expected = math.sqrt(_variance_after_subtraction(inputs, read_noise**2 * factor + signal_e))
     if stdev < expected and (measured := inputs.number("read_noise_electron")) and not _has_certified_noise(inputs):
         # An amplifier may be quieter than its nominal value, so only a deficit that its overscan does not share counts.
-        lowest_noise = min(max(measured, MIN_WORKING_NOISE_RATIO * read_noise), read_noise)
+        lowest_noise = clamp(measured, MIN_WORKING_NOISE_RATIO * read_noise, read_noise)
         expected = max(stdev, math.sqrt(_variance_after_subtraction(inputs, lowest_noise**2 * factor + signal_e)))
     # The noise added by a short overscan is known to about 25 %, which is treated as three standard errors.
     error = 1.0 / math.sqrt(2.0 * n_px) + OVERSCAN_NOISE_UNCERTAINTY / 3.0 * (math.sqrt(factor) - 1.0)

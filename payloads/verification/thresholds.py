@@ -5,7 +5,6 @@ apply only to some cameras, CCD types, detectors or amplifiers. An entry of the 
 packaged ones, then the most specific valid entry, then the newest.
 """
 
-import hashlib
 import json
 import math
 from collections.abc import Iterable
@@ -17,6 +16,7 @@ from pydantic import Field, ValidationError, field_validator, model_validator
 
 from payloads.verification.models import Interval, Limits, Scope, Subject
 from rapid.base.runtime.live_files import LiveFiles
+from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.known_names import find_closest, suggest_names
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_error, find_line
@@ -137,7 +137,7 @@ class Thresholds:
         self._n_packaged = n_packaged
         self.entries = tuple(entries)
         text = json.dumps([entry.model_dump(mode="json") for entry in self.entries], sort_keys=True)
-        self.digest = hashlib.sha256(text.encode()).hexdigest()[:12]
+        self.digest = sha256_hex(text)[:12]
         self._by_kind: dict[tuple[str, Scope], list[tuple[int, Threshold]]] = {}
         for index, entry in enumerate(self.entries):
             for kind in entry.kinds:

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from types import NoneType
 from typing import Any, get_args
 
+from rapid.base.runtime.numbers import is_number
 from rapid.definitions.exposure.models import ExposureInfo, ImageType
 from rapid.definitions.pipeline.models import ValueCondition, is_met
 
@@ -74,7 +75,7 @@ class ValueDomain:
         ]
         examples: list[Any] = [None]
         if float in self.types:
-            numbers = [value for value in mentioned if isinstance(value, int | float) and not isinstance(value, bool)]
+            numbers = [value for value in mentioned if is_number(value)]
             numbers += [0.0, self.minimum, self.maximum]
             neighbours = (
                 neighbour

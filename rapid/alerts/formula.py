@@ -10,6 +10,7 @@ from functools import lru_cache
 from typing import Any
 
 from payloads.measured import as_finite_float, find_metric
+from rapid.base.text.plain_text import collapse_whitespace
 
 _OPERATORS: dict[type[ast.AST], Callable[..., float]] = {
     ast.Add: operator.add,
@@ -23,7 +24,7 @@ _SYNTAX_HINT = "a formula may contain only names, numbers, + - * /, abs() and `o
 @lru_cache(maxsize=1024)
 def _parse(formula: str) -> ast.expr:
     try:
-        return ast.parse(" ".join(formula.replace("−", "-").replace("–", "-").split()), mode="eval").body
+        return ast.parse(collapse_whitespace(formula.replace("−", "-").replace("–", "-")), mode="eval").body
     except SyntaxError:
         raise ValueError(f"cannot be read: {_SYNTAX_HINT}") from None
 

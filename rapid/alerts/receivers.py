@@ -4,7 +4,6 @@ Each kind of receiver is a *channel*: a subclass of `Receiver` that is named in 
 registers in the entry point group ``rapid.alert_channels``. A channel is imported when the alerts file first uses it.
 """
 
-import hashlib
 from collections.abc import Iterator, Mapping, Sequence
 from pkgutil import resolve_name
 from typing import Annotated, Any, ClassVar, Literal
@@ -25,6 +24,7 @@ from pydantic import (
 from rapid.alerts.messages import Message, ReportMessage
 from rapid.base.runtime.mappings import drop_none
 from rapid.base.runtime.plugins import ALERT_CHANNELS, list_entry_points, load_entry
+from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.known_names import find_misspelled
 from rapid.documents import FrozenModel
 from rapid.errors import ConfigurationError, StoreError
@@ -181,7 +181,7 @@ class Receiver(FrozenModel):
     @property
     def key(self) -> str:
         """The key under which its deliveries are recorded. It contains a hash of the whole address, not the address."""
-        return f"{self.kind}-{hashlib.sha256(self.address.encode()).hexdigest()[:16]}"
+        return f"{self.kind}-{sha256_hex(self.address)[:16]}"
 
     @property
     def threshold(self) -> Severity:

@@ -4,7 +4,6 @@ A report or plot ends with a comment that has its checksum. A file is therefore 
 while nobody has edited it.
 """
 
-import hashlib
 import re
 import zlib
 from pathlib import Path
@@ -12,6 +11,7 @@ from typing import Annotated
 
 import typer
 
+from rapid.base.text.checksums import sha256_hex
 from rapid.errors import RefusedError
 
 ForceOption = Annotated[
@@ -70,7 +70,7 @@ def write_output(path: Path, content: bytes | str, *, force: bool, pattern: byte
 
 
 def _add_stamp(data: bytes) -> bytes:
-    text = _STAMP + hashlib.sha256(data).hexdigest()[:16].encode()
+    text = _STAMP + sha256_hex(data)[:16].encode()
     if data.startswith(_PNG_START):
         chunk = b"tEXtComment\0" + text  # a chunk has its length, its type, its data and a CRC
         framed = (len(chunk) - 4).to_bytes(4) + chunk + zlib.crc32(chunk).to_bytes(4)

@@ -13,6 +13,7 @@ from typing import Any
 import structlog
 
 from rapid.base.runtime.backoff import backoff_delay
+from rapid.base.runtime.numbers import clamp
 from rapid.base.runtime.outage import Outage
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, NotFoundError, RapidError, RawError, StoreError
@@ -104,7 +105,7 @@ class ButlerSource:
                         messages = await self._job_queue.execute(
                             store.follow_ingested,
                             last_message_id,
-                            timeout_s=min(max(min(full_query_at, retry_at) - loop.time(), 0.001), store.BLOCK_S),
+                            timeout_s=clamp(min(full_query_at, retry_at) - loop.time(), 0.001, store.BLOCK_S),
                         )
                         if not messages:
                             continue

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from botocore.exceptions import ParamValidationError
 
+from rapid.base.text.plain_text import collapse_whitespace
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, RawError, StoreError
 from rapid.outside.arrival.models import RawHeader
@@ -41,7 +42,7 @@ def read_size(uri: str) -> int:
     try:
         return int(client_for(location).head_object(Bucket=location.bucket, Key=location.path)["ContentLength"])
     except ParamValidationError as error:
-        raise RawError(f"the bucket or key name is not valid: {' '.join(str(error).split())}") from error
+        raise RawError(f"the bucket or key name is not valid: {collapse_whitespace(str(error))}") from error
     except S3_ERRORS as error:
         raise as_rapid_error(error, kind="file", key=uri) from error
 

@@ -2,6 +2,7 @@
 
 import asyncio
 
+from rapid.base.runtime.numbers import clamp
 from rapid.ingest import store
 from rapid.job_queue.client import AsyncJobQueue
 
@@ -29,7 +30,7 @@ async def wait_for_ingested(
     while True:
         if (ingested if detectors is None else ingested >= detectors) or loop.time() >= deadline:
             return ingested
-        wait_s = min(max(deadline - loop.time(), 0.001), store.BLOCK_S)
+        wait_s = clamp(deadline - loop.time(), 0.001, store.BLOCK_S)
         messages = await job_queue.execute(store.follow_ingested, last_id, timeout_s=wait_s)
         for last_id, message in messages:  # noqa: B007 - the next read continues after the last id
             if message.exposure_id == exposure_id and message.dataset_type == "raw":

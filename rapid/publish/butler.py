@@ -3,7 +3,6 @@
 Datasets with the same content are left unchanged, so sending a message is idempotent.
 """
 
-import hashlib
 import json
 from collections.abc import Callable
 from pathlib import Path
@@ -12,6 +11,7 @@ from typing import Any
 import structlog
 
 from rapid.base.runtime.threads import SerialThread
+from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.stored_records import read_record
 from rapid.errors import NotFoundError
 from rapid.outside.butler.calibs import CalibDatasets
@@ -32,7 +32,7 @@ MAX_LEDGER_NAME_LENGTH = 200
 def make_ledger_name(root: str) -> str:
     """Return a repository's name in the delivery ledger, the table that records which results it has received."""
     name = f"butler {root}"
-    return name if len(name) <= MAX_LEDGER_NAME_LENGTH else f"butler {hashlib.sha256(root.encode()).hexdigest()}"
+    return name if len(name) <= MAX_LEDGER_NAME_LENGTH else f"butler {sha256_hex(root)}"
 
 
 class ButlerDestination(ResultsDestination):

@@ -15,6 +15,7 @@ from pydantic import Field
 from payloads.focus.joint_documents import DETECTORS_PRODUCT, REPORT_PRODUCT, JointReport
 from payloads.focus.observatory_frame import physical_rotator_deg
 from payloads.focus.optics import OPTICS_BY_CAMERA
+from rapid.base.runtime.numbers import is_number
 from rapid.base.text.stored_records import read_record
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.camera.store import load_camera
@@ -145,7 +146,7 @@ def _aggregate_detectors(
 ) -> Row:
     """Return statistics of a metric over the detectors as columns. A camera with one detector has a single column."""
     per_detector = [_convert_metric(result.metrics, metric, exposure_s=exposure_s) for result in results]
-    values = [float(value) for value in per_detector if isinstance(value, int | float) and not isinstance(value, bool)]
+    values = [float(value) for value in per_detector if is_number(value)]
     to_column_type: Callable[[float], float] = round if column.startswith("n_") else float
     if results and len(load_camera(results[0].camera).detectors) == 1:
         functions = {} if functions is SUM_STATISTICS else {"": max}

@@ -28,6 +28,7 @@ import structlog
 
 from rapid.base.runtime.backoff import backoff_delay, wait_for_event
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.base.runtime.numbers import clamp
 from rapid.base.runtime.tasks import cancel
 from rapid.base.runtime.threads import in_thread
 from rapid.board.publishing.status import DestinationStatus, UndeliveredMessage
@@ -307,7 +308,7 @@ class Outbox:
         due = [entry.retry_at_s for entry in self._waiting.values() if entry.retry_at_s > now]
         if self._backoff.n_failures and not self._is_probing and self._waiting:
             due.extend(end for end in (self._backoff.resume_at, self._backoff.resume_untried_at) if end > now)
-        return min(max(min(due) - now, 0.01), 5.0) if due else 5.0
+        return clamp(min(due) - now, 0.01, 5.0) if due else 5.0
 
     def _take_next(self, now: float) -> _QueueEntry | None:
         """Take the next message that may be sent now."""

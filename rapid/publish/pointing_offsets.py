@@ -17,6 +17,7 @@ import structlog
 from payloads.astrometry.matching import unproject
 from payloads.measured import get_number
 from rapid.base.runtime.atomic_files import write_atomically
+from rapid.base.runtime.numbers import wrap_to_180_deg
 from rapid.errors import StoreError
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import OutboxMessage
@@ -45,7 +46,7 @@ def compute_pointing_offsets(summary: ExposureSummary) -> dict[str, float]:
 
     offset = np.array([[east_arcsec, north_arcsec]])
     (ra_deg,), (dec_deg,) = unproject(offset, centre_ra_deg=header_ra_deg, centre_dec_deg=header_dec_deg)
-    delta_ra_deg = (header_ra_deg - float(ra_deg) + 180.0) % 360.0 - 180.0
+    delta_ra_deg = wrap_to_180_deg(header_ra_deg - float(ra_deg))
     delta_dec_deg = header_dec_deg - float(dec_deg)
     return {"delta_ra_arcsec": round(3600.0 * delta_ra_deg, 2), "delta_dec_arcsec": round(3600.0 * delta_dec_deg, 2)}
 

@@ -8,6 +8,7 @@ from collections.abc import Callable, Mapping, Sequence
 import structlog
 
 from rapid.base.runtime.backoff import wait_for_event
+from rapid.base.runtime.numbers import clamp
 from rapid.base.runtime.progress import Stage, StageReport, list_reports
 from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.base.runtime.store_probe import StoreProbe
@@ -121,7 +122,7 @@ class RoleMonitor:
 
     @property
     def _interval_s(self) -> float:
-        return min(max(len(self._reports) / REPORTS_PER_S, MIN_INTERVAL_S), MAX_INTERVAL_S)
+        return clamp(len(self._reports) / REPORTS_PER_S, MIN_INTERVAL_S, MAX_INTERVAL_S)
 
     async def _send(self, operation: RedisOperation[None], *, timeout_s: float = REDIS_TIMEOUT_S) -> None:
         with contextlib.suppress(StoreError, TimeoutError):  # Readers notice an outage of Redis themselves.

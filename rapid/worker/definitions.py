@@ -1,7 +1,6 @@
 """Name what decides a process's results, so that one with other files or packages than the head's can be found."""
 
 import contextlib
-import hashlib
 import json
 from collections.abc import Iterable
 from typing import Any
@@ -10,6 +9,7 @@ from pydantic import BaseModel
 
 import rapid
 from rapid.base.runtime.plugins import PAYLOADS, list_entry_points
+from rapid.base.text.checksums import sha256_hex
 from rapid.board.health.oddities import VERSION
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.models import Pipeline
@@ -22,7 +22,7 @@ CHECKSUM_LENGTH = 8
 def make_checksum(model: BaseModel, *, exclude: set[str] | None = None) -> str:
     """Return a short checksum of a definition, which is the same in every process."""
     text = json.dumps(model.model_dump(exclude=exclude), default=_serialise)
-    return hashlib.sha256(text.encode()).hexdigest()[:CHECKSUM_LENGTH]
+    return sha256_hex(text)[:CHECKSUM_LENGTH]
 
 
 def _serialise(value: Any) -> Any:

@@ -3,7 +3,6 @@
 The framework never imports a payload by its module. So payloads of other packages are found in the same way as ours.
 """
 
-import hashlib
 import json
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any
@@ -11,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 from pydantic import ValidationError
 
 from rapid.base.runtime.plugins import PAYLOADS, list_entry_points
+from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.known_names import find_closest
 from rapid.base.text.typed_values import find_misreading
 from rapid.definitions.calib_kinds import CALIB_KINDS
@@ -109,7 +109,7 @@ def resolved_hash(pipeline: Pipeline) -> str:
     repeats a default. Results store this hash.
     """
     text = json.dumps([pipeline.name, pipeline.version, pipeline.builds, resolved_steps(pipeline)], sort_keys=True)
-    return hashlib.sha256(text.encode()).hexdigest()
+    return sha256_hex(text)
 
 
 def check_pipelines(pipelines: PipelineRegistry, *, trusted: PipelineRegistry | None = None) -> None:

@@ -6,7 +6,6 @@ and memory that the payloads (the steps of the pipeline) use, so that science co
 A run has three steps: prepare the frame, run the payloads, and describe the result.
 """
 
-import hashlib
 import socket
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -18,6 +17,7 @@ from functools import cached_property
 import rapid
 from payloads.close_ups.measure import add_close_ups
 from payloads.plugin import Calibs, Frame, NoCalibs, Payload, SkySearch
+from rapid.base.text.checksums import sha256_hex
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
@@ -64,7 +64,7 @@ class RawInput:
     @cached_property
     def sha256(self) -> str:
         """The checksum of the bytes."""
-        return hashlib.sha256(self.data).hexdigest()
+        return sha256_hex(self.data)
 
 
 @dataclass(frozen=True)

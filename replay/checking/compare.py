@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from payloads.verdict.formatting import format_names
+from rapid.base.runtime.numbers import is_number
 from rapid.base.text.name_lists import join_first
 from rapid.board.requests.models import PROMPT, RequestState
 from rapid.definitions.metrics import split_metric_name
@@ -426,9 +427,9 @@ def _compare_values(
             continue
         report.n_values += 1
 
-        if _is_number(expected) and _is_number(actual):
+        if is_number(expected) and is_number(actual):
             differences = report.differences.setdefault(metric, MetricDifferences(metric, tolerance))
-            problem = _compare_numbers(differences, location, float(expected or 0), float(actual or 0))
+            problem = _compare_numbers(differences, location, float(expected), float(actual))
         else:
             problem = _compare_others(metric, expected, actual, tolerance)
         if problem is None:
@@ -464,10 +465,6 @@ def _compare_others(metric: str, old: Scalar, new: Scalar, tolerance: Tolerance)
 
 def _format_excess(excess: float) -> str:
     return f"{excess:.3g} times" if math.isfinite(excess) else "more than"
-
-
-def _is_number(value: Any) -> bool:
-    return isinstance(value, int | float) and not isinstance(value, bool)
 
 
 def _compare_requests(report: CheckReport, tolerances: Tolerances, pairs: Iterable[RequestPair]) -> None:

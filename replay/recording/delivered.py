@@ -1,9 +1,9 @@
 """A log of the raws that a replay has delivered to the system, against which its results are checked."""
 
-import hashlib
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 
+from rapid.base.text.checksums import sha256_hex
 from rapid.definitions.exposure.detector_files import split_uri
 
 
@@ -29,7 +29,7 @@ class Delivery:
     @classmethod
     def of(cls, key: str, data: bytes, *, is_whole: bool = True, sha256: str = "") -> "Delivery":
         """Describe a raw that is delivered now. Its checksum is that of the data, unless one is given."""
-        return cls(key, sha256 or hashlib.sha256(data).hexdigest(), is_whole, datetime.now(UTC).timestamp())
+        return cls(key, sha256 or sha256_hex(data), is_whole, datetime.now(UTC).timestamp())
 
 
 @dataclass

@@ -1,11 +1,11 @@
 """Find the content of a recording's input files: in the recording, in an archive, or where they were recorded."""
 
 import contextlib
-import hashlib
 from collections.abc import Iterator
 from functools import cached_property
 from pathlib import Path
 
+from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.name_lists import join_first
 from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError
@@ -38,7 +38,7 @@ class FileFinder:
 
     def _find(self, file: InputFile) -> bytes | None:
         content = read_member(self._recording, f"{FILES_FOLDER}/{file.sha256}")
-        if content is not None and hashlib.sha256(content).hexdigest() == file.sha256:
+        if content is not None and sha256_hex(content) == file.sha256:
             return content
 
         for path in self._list_candidates(file):
@@ -47,7 +47,7 @@ class FileFinder:
                 continue
             with contextlib.suppress(OSError):
                 content = path.read_bytes()
-                self._checksums[path] = hashlib.sha256(content).hexdigest()
+                self._checksums[path] = sha256_hex(content)
                 if self._checksums[path] == file.sha256:
                     return content
         return None

@@ -3,7 +3,6 @@
 Only what is listed here is recorded, so that no address, login or receiver of alerts gets into a recording.
 """
 
-import hashlib
 import math
 import os
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -15,6 +14,7 @@ import yaml
 
 from payloads.astrometry.catalogue import METADATA_FILE, tile_name, tiles_around
 from payloads.astrometry.plate_solving import SEARCH_RADIUS_IN_FIELD_RADII
+from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.site_files import list_yaml_files, read_yaml
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
@@ -96,7 +96,7 @@ class SiteInputs:
             location = split_uri(raw.uri)[0]
             if location not in files:
                 files[location] = self._describe_raw_file(location)
-            raw_sha256 = hashlib.sha256(read_raw(raw.uri)).hexdigest()
+            raw_sha256 = sha256_hex(read_raw(raw.uri))
             raws.setdefault(raw.exposure, {})[raw.detector] = RawFile(file=files[location], raw_sha256=raw_sha256)
         return raws
 
@@ -109,13 +109,13 @@ class SiteInputs:
             Raised if it has changed since it was collected.
         """
         content = self._readers[file.sha256]()
-        if hashlib.sha256(content).hexdigest() != file.sha256:
+        if sha256_hex(content) != file.sha256:
             raise ConfigurationError("recording", f"{file.origin or file.name} has just changed; record again")
         return content
 
     def _describe(self, name: str, read: Callable[[], bytes], origin: str = "") -> InputFile:
         content = read()
-        file = InputFile(name=name, sha256=hashlib.sha256(content).hexdigest(), size_bytes=len(content), origin=origin)
+        file = InputFile(name=name, sha256=sha256_hex(content), size_bytes=len(content), origin=origin)
         self._readers[file.sha256] = read
         return file
 

@@ -9,6 +9,7 @@ from typing import Annotated
 
 from pydantic import Field
 
+from rapid.base.runtime.numbers import clamp
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.documents import FiniteFrozenModel
 
@@ -150,4 +151,4 @@ def unblocked_fraction_at(causes: InjectedCauses, camera: Camera, detector: Dete
     if causes.dome_vignetting in {0.0, 1.0}:
         return 1.0 - causes.dome_vignetting
     y_deg = camera.plate_scale_arcsec_per_mm / 3600.0 * detector.y_mm
-    return min(max(1.0 - causes.dome_vignetting - DOME_GRADIENT_PER_DEG * y_deg, 0.0), 1.0)
+    return clamp(1.0 - causes.dome_vignetting - DOME_GRADIENT_PER_DEG * y_deg, 0.0, 1.0)

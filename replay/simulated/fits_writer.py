@@ -6,7 +6,6 @@ Amplifiers with ``sections`` share images, and a camera with ``has_one_file`` ha
 Files appear atomically: they are written under a temporary name and then renamed.
 """
 
-import hashlib
 from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -16,6 +15,7 @@ from numpy.typing import NDArray
 
 from rapid.base.runtime.atomic_files import replacing
 from rapid.base.runtime.mappings import drop_keys
+from rapid.base.text.checksums import sha256_hex
 from rapid.definitions.camera.models import Amp, Detector
 from rapid.definitions.camera.readout import Readout
 from rapid.definitions.exposure.fits_cards import BLOCK_BYTES
@@ -217,7 +217,7 @@ def mosaic_bytes(
         images = _list_images(counts, readout)
         hdus = (_image_hdu(pixels, cards | own, compress=compress) for pixels, cards in images)
         extensions[counts.detector.name] = b"".join(hdus)
-    checksums = {name: hashlib.sha256(primary + hdus).hexdigest() for name, hdus in extensions.items()}
+    checksums = {name: sha256_hex(primary + hdus) for name, hdus in extensions.items()}
     return b"".join([primary, *extensions.values()]), checksums
 
 

@@ -13,13 +13,13 @@ from payloads.verdict.peers import Night
 from payloads.verdict.requirements import Thresholds
 from payloads.verdict.signals.sky import SkySignals
 from payloads.verdict.signals.usual import UsualValues
+from rapid.base.runtime.numbers import clamp
+from rapid.definitions.exposure.moving_target import SIDEREAL_DEG_PER_S
 
 MAX_TARGET_LOSS, MAX_TARGET_DETECTORS = 0.2, 4
 """In a new field, extra light may be an extended target up to this loss of effective exposure time or this many CCDs."""
 MIN_STAR_CLOUD_CROWDING = 5.0
 """Crowding from which the richer parts of a field can have a visibly brighter background."""
-SIDEREAL_DEG_PER_S = 360.0 / 86_164.1
-"""Rate at which the right ascension of a telescope at rest grows."""
 
 
 class FieldSignals:
@@ -129,7 +129,7 @@ class FieldSignals:
             return None
 
         in_regions = sum(region.unusable for region in self.regions.values())
-        unusable = min(max(in_regions, self._sky.shadow.dark_fraction), 1.0)
+        unusable = clamp(in_regions, self._sky.shadow.dark_fraction, 1.0)
         return max(self.working_fraction - unusable * electronics.n_measured / electronics.n_expected, 0.0)
 
     @property

@@ -16,6 +16,8 @@ from urllib.parse import unquote, urljoin, urlsplit
 import urllib3
 
 from rapid.base.http.site_network import find_proxy, make_ssl_context, split_credentials
+from rapid.base.runtime.numbers import clamp
+from rapid.base.text.plain_text import collapse_whitespace
 from rapid.redaction import describe_server, hide_secrets, list_login_secrets, list_url_secrets
 
 CONNECT_TIMEOUT_S = 5.0
@@ -76,7 +78,7 @@ class HttpResponse:
     def quote(self, text: str) -> str:
         """Return the beginning of a text from this response, on one line and without secrets."""
         # Cut off more only after the secrets are gone, or the beginning of one could remain.
-        beginning = " ".join(text[: 100 * MAX_DESCRIPTION_LENGTH].split())
+        beginning = collapse_whitespace(text[: 100 * MAX_DESCRIPTION_LENGTH])
         return hide_secrets(beginning, self.secrets)[:MAX_DESCRIPTION_LENGTH]
 
     def json(self) -> Any:
@@ -229,6 +231,6 @@ def parse_retry_after(response: urllib3.BaseHTTPResponse) -> float | None:
     """Return the delay that a server requests with Retry-After [s], or None."""
     text = response.headers.get("Retry-After")
     try:
-        return min(max(float(text), 0.0), MAX_RETRY_AFTER_S) if text else None
+        return clamp(float(text), 0.0, MAX_RETRY_AFTER_S) if text else None
     except ValueError:
         return None  # an HTTP date: use the caller's own backoff

@@ -6,6 +6,8 @@ import itertools
 import random
 from collections.abc import Iterator
 
+from rapid.base.runtime.numbers import clamp
+
 
 async def pause(seconds: float) -> None:
     """Sleep for a number of seconds, where no event can end the wait."""
@@ -27,7 +29,7 @@ def backoff_delay(n_failures: int, initial_s: float, max_s: float) -> float:
     >>> [backoff_delay(n_failures, 0.5, 3.0) for n_failures in (1, 2, 3, 4, 10_000)]
     [0.5, 1.0, 2.0, 3.0, 3.0]
     """
-    n_doublings = min(max(n_failures - 1, 0), 64)  # a long outage must not overflow the power
+    n_doublings = clamp(n_failures - 1, 0, 64)  # a long outage must not overflow the power
     return min(initial_s * 2.0**n_doublings, max_s)
 
 

@@ -23,6 +23,17 @@ _LINE_BREAKS_AND_TABS = re.compile(r"[\r\n\t]")
 _INDENTED_LINE_START = "\n    "
 
 
+def collapse_whitespace(text: str) -> str:
+    r"""Return a text with a single space between its words, and none at its ends.
+
+    Examples
+    --------
+    >>> collapse_whitespace(" no  such\n file ")
+    'no such file'
+    """
+    return " ".join(text.split())
+
+
 def one_line(text: object) -> str:
     r"""Return a text on one line, with a replacement character for each control character.
 

@@ -14,6 +14,7 @@ from enum import StrEnum
 from types import MappingProxyType
 from typing import Any
 
+from rapid.base.text.plain_text import collapse_whitespace
 from rapid.board.control.models import ControlState
 from rapid.definitions.camera.models import Camera, DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
@@ -88,7 +89,7 @@ def format_rejection(reason: str) -> str:
     """
     # Further lines of the reason only mark the column of the error.
     first_line = reason.strip().splitlines()[0] if reason.strip() else "not valid"
-    return f"REJECTED: {' '.join(first_line.split())}"[:MAX_READBACK_LENGTH]
+    return f"REJECTED: {collapse_whitespace(first_line)}"[:MAX_READBACK_LENGTH]
 
 
 def _make_mode_parser(field: str, modes: type[StrEnum], names: str) -> Callable[[str, Camera, PipelineRegistry], str]:

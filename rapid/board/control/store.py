@@ -12,6 +12,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from rapid.base.text.plain_text import collapse_whitespace
 from rapid.base.text.stored_records import dump_record, read_record, restore_unknown_fields
 from rapid.board.control.models import ControlChange, ControlDocument, ControlState
 from rapid.board.control.rules import (
@@ -218,7 +219,7 @@ class ControlCommands:
 def _sanitize(text: str) -> str:
     """Return text without control characters and incomplete characters, so that every store accepts it."""
     encodable = text.encode(errors="replace").decode()
-    return " ".join("".join(letter if letter.isprintable() else " " for letter in encodable).split())
+    return collapse_whitespace("".join(letter if letter.isprintable() else " " for letter in encodable))
 
 
 def _decode_document(keys_and_values: list[bytes]) -> ControlDocument:

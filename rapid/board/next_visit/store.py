@@ -7,13 +7,13 @@ and are ignored.
 """
 
 import contextlib
-import hashlib
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 from pydantic import ValidationError
 
+from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.stored_records import read_record
 from rapid.board.next_visit.models import NextVisit
 from rapid.job_queue.redis_operation import Command, RedisOperation, decode_pairs, follow_stream, read_newest_id
@@ -77,7 +77,7 @@ def cancel(prefix: str, group_id: str) -> RedisOperation[bool]:
 
 
 def _make_digest(visit: NextVisit) -> str:
-    return hashlib.sha256(visit.identity_json.encode()).hexdigest()[:16]
+    return sha256_hex(visit.identity_json)[:16]
 
 
 def _decode_announcement(text: bytes | None) -> tuple[NextVisit, int] | None:

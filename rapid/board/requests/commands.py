@@ -18,6 +18,7 @@ from typing import Any
 import pydantic_core
 from pydantic import ValidationError
 
+from rapid.base.runtime.numbers import clamp
 from rapid.base.text.stored_records import read_record
 from rapid.board.requests.errors import QueueFullError
 from rapid.board.requests.models import (
@@ -288,7 +289,7 @@ class RequestCommands:
             if again:
                 reply = yield Command((*command_start, "STREAMS", self.inbox, "0"), max_bytes=MAX_POST_BYTES)
             else:
-                block_s = min(max(deadline - time.monotonic(), 0.001), MAX_BLOCK_S)
+                block_s = clamp(deadline - time.monotonic(), 0.001, MAX_BLOCK_S)
                 block_ms = max(round(block_s * 1000), 1)
                 args = (*command_start, "BLOCK", block_ms, "STREAMS", self.inbox, ">")
                 reply = yield Command(args, block_s=block_s, max_bytes=MAX_POST_BYTES)
@@ -373,7 +374,7 @@ class RequestCommands:
         """Wait for values that a script pushes to a list, and move them into the inbox; return their number."""
         deadline = time.monotonic() + timeout_s
         while True:
-            block_s = min(max(deadline - time.monotonic(), 0.001), MAX_BLOCK_S)
+            block_s = clamp(deadline - time.monotonic(), 0.001, MAX_BLOCK_S)
             # Moving an item from a list to the same list blocks until there is one, but removes nothing. So nothing is
             # lost if the head dies here.
             args = ("BLMOVE", list_key, list_key, "RIGHT", "RIGHT", f"{block_s:.3f}")

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from payloads.raw.camera_definition import format_rig_lines, infer_definition, make_camera_name
 from payloads.raw.camera_mosaic import find_mosaic, list_detector_keys
-from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_image_type
+from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_header_values, read_image_type
 from payloads.raw.known_instruments import find_instrument
 from payloads.raw.segments import image_shape
 from rapid.base.text.plurals import pluralize
@@ -24,7 +24,6 @@ from rapid.definitions.camera.store import extend_definition, list_cameras, load
 from rapid.definitions.exposure.common_keys import IMAGE_TYPE_KEYS
 from rapid.definitions.exposure.compressed_files import is_compressed
 from rapid.definitions.exposure.fits_header import FitsStructure, scan
-from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.identity import choose_camera
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.definitions.exposure.naming import parse_raw_name
@@ -165,7 +164,7 @@ def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "", has_rig
     """
     samples = sample_raws(list(paths), skipped=[folder])
     first_path, structure = samples[0]
-    instrument = HeaderValues(merged_header(structure)).text("INSTRUME") or ""
+    instrument = read_header_values(structure).text("INSTRUME") or ""
     with contextlib.suppress(WrongCameraError):
         defined_camera = choose_camera(merged_header(structure), name=parse_raw_name(first_path.name))
         if load_guesses(defined_camera.name)[0].parent.resolve() != folder.resolve():
@@ -205,7 +204,7 @@ def add_missing_rig(definition: Path, samples: Sequence[Path]) -> str | None:
     text = definition.read_text(encoding="utf-8")
     if not text.startswith(WRITTEN_MARKER) or re.search(r"^\W*rig\b", text, re.MULTILINE):
         return None
-    lines = (line for raw in samples for line in format_rig_lines(HeaderValues(merged_header(scan_headers(raw)))))
+    lines = (line for raw in samples for line in format_rig_lines(read_header_values(scan_headers(raw))))
     if line := next(lines, None):
         extend_definition(definition, line)
     return line
@@ -244,7 +243,7 @@ def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
         with contextlib.suppress(RawError, OSError):
             structure = scan_headers(path)
             if structure.images:
-                samples_by_instrument.setdefault(HeaderValues(merged_header(structure)).text("INSTRUME"), []).append(
+                samples_by_instrument.setdefault(read_header_values(structure).text("INSTRUME"), []).append(
                     (path, structure)
                 )
     unnamed = samples_by_instrument.get(None, [])
@@ -268,7 +267,7 @@ def _sample_headers(raws: Sequence[Path]) -> list[SampleRaw]:
 
 def _select_newest_rig(samples: list[SampleRaw]) -> list[SampleRaw]:
     """Return the samples that agree with the `Rig` of the newest sky exposure. Older ones may have former names."""
-    headers = {path: HeaderValues(merged_header(structure)) for path, structure in samples}
+    headers = {path: read_header_values(structure) for path, structure in samples}
     ranks = {path: (read_image_type(raw).is_sky, headers[path].text("DATE-OBS") or "") for path, raw in samples}
     named = [path for path, values in headers.items() if read_rig(values) != Rig()]
     rig = read_rig(headers[max(named, key=ranks.__getitem__)]) if named else Rig()
@@ -279,7 +278,7 @@ def _count_pixel_seconds(samples: Sequence[SampleRaw]) -> float:
     """Return the sum of pixels times exposure time. A guide camera writes more files, but they are small and short."""
     return sum(
         sum(math.prod(image_shape(image)) for image in structure.images)
-        * max(HeaderValues(merged_header(structure)).number("EXPTIME", "EXPOSURE", low=0.0, high=1e5) or 0.0, 1.0)
+        * max(read_header_values(structure).number("EXPTIME", "EXPOSURE", low=0.0, high=1e5) or 0.0, 1.0)
         for _, structure in samples
     )
 
@@ -318,7 +317,7 @@ def choose_raws(raws: Sequence[Path]) -> list[Path]:
     files = [(path, scan_headers(path)) for path in raws]
     mosaic = find_mosaic(files)
     for path, structure in filter(mosaic.is_of_first_ccd, files) if mosaic else files:
-        values = HeaderValues(merged_header(structure))
+        values = read_header_values(structure)
         instrument_type_shape = (
             values.text("INSTRUME"),
             values.text(*IMAGE_TYPE_KEYS),
@@ -352,7 +351,7 @@ def explain_read_failure(camera: Path, raws: Sequence[Path]) -> str | None:
 
 def needs_camera_option(raw: Path) -> bool:
     """Return whether a raw's header lacks the camera's name, so that commands need --camera."""
-    return HeaderValues(merged_header(scan_headers(raw))).text("INSTRUME") is None
+    return read_header_values(scan_headers(raw)).text("INSTRUME") is None
 
 
 def write_new_camera(
@@ -378,7 +377,7 @@ def write_new_camera(
     files = [(path, scan_headers(path)) for path in raws]
     mosaic = find_mosaic(files)  # The pixels of one CCD suffice.
     files = [raw if mosaic and not mosaic.is_of_first_ccd(raw) else (raw[0], _scan_file(raw[0])) for raw in files]
-    instruments = {HeaderValues(merged_header(structure)).text("INSTRUME") or "" for _, structure in files}
+    instruments = {read_header_values(structure).text("INSTRUME") or "" for _, structure in files}
     if len(instruments) > 1:
         raise WrongCameraError(f"raws of more than one camera: {', '.join(sorted(instruments))}")
     instrument = instruments.pop()
@@ -396,7 +395,7 @@ def write_new_camera(
 
 def camera_from_preset(raw: Path) -> tuple[Camera, list[str]] | None:
     """Return the camera of a raw, and its guessed values, if settings for its instrument are built in; otherwise None."""
-    values = HeaderValues(merged_header(scan_headers(raw)))
+    values = read_header_values(scan_headers(raw))
     if find_instrument(values.text("INSTRUME") or "", values.text("TELESCOP") or "") is None:
         return None
     with tempfile.TemporaryDirectory(prefix="rapid-camera-") as folder:

@@ -10,13 +10,12 @@ from functools import partial
 from itertools import takewhile
 from pathlib import Path
 
-from payloads.raw.camera_samples import merged_header, read_image_type
+from payloads.raw.camera_samples import merged_header, read_header_values, read_image_type
 from payloads.raw.segments import image_shape
 from rapid.cli.camera.new import find_raws, infer_camera, scan_headers
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout import Optics
 from rapid.definitions.camera.rig import Rig
-from rapid.definitions.exposure.header_values import HeaderValues
 from rapid.definitions.exposure.optics_keys import read_optics, read_rig
 from rapid.definitions.exposure.processed_files import find_origin
 from rapid.errors import NotFoundError, RapidError, RawError, RefusedError, UnreadableRawError
@@ -186,7 +185,7 @@ def read_setup(path: Path) -> FileSetup:
         raise UnreadableRawError(f"the file cannot be read: {error.strerror}") from error
     if not structure.images:
         raise RawError("the file has no image")
-    values = HeaderValues(merged_header(structure))
+    values = read_header_values(structure)
     return FileSetup(
         path=path,
         is_sky=read_image_type(structure).is_sky,

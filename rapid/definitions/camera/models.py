@@ -18,6 +18,7 @@ from typing import Any, Literal
 
 from pydantic import Field
 
+from rapid.base.runtime.numbers import wrap_to_180_deg
 from rapid.definitions.camera.headers import HeaderKeys
 from rapid.definitions.camera.purposes import PurposeRule
 from rapid.definitions.camera.readout import Readout
@@ -281,7 +282,7 @@ class Camera(FrozenModel):
         """Time from midnight UTC to the start of the observing day. Subtract it from a time to get the day's date."""
         if self.night_turns_utc_h is not None:
             return timedelta(hours=self.night_turns_utc_h)
-        east_deg = 0.0 if self.headers.preset == "rubin" else (self.longitude_deg + 180.0) % 360.0 - 180.0
+        east_deg = 0.0 if self.headers.preset == "rubin" else wrap_to_180_deg(self.longitude_deg)
         return timedelta(hours=12.0 - east_deg / 15.0)
 
     def start_of_day(self, day_obs: int) -> datetime:

@@ -6,6 +6,7 @@ chosen only by their key and their validity.
 
 from pydantic import ConfigDict, Field
 
+from rapid.base.runtime.numbers import wrap_to_180_deg
 from rapid.definitions.camera.readout import Optics
 from rapid.definitions.exposure.calib_keys import join_key, select_mode
 from rapid.definitions.exposure.models import ExposureInfo
@@ -116,4 +117,4 @@ def angle_between_deg(first_deg: float | None, second_deg: float | None) -> floa
     >>> angle_between_deg(359.0, 2.0), angle_between_deg(None, 90.0)
     (3.0, 0.0)
     """
-    return 0.0 if first_deg is None or second_deg is None else abs((first_deg - second_deg + 180.0) % 360.0 - 180.0)
+    return 0.0 if first_deg is None or second_deg is None else abs(wrap_to_180_deg(first_deg - second_deg))

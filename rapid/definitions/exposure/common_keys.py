@@ -10,6 +10,7 @@ from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 from typing import Any
 
+from rapid.base.text.plain_text import collapse_whitespace
 from rapid.definitions.camera.headers import AngleKey, HeaderKey, MappedKey, TimeKey
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.equinoxes import Equinox
@@ -180,7 +181,7 @@ def filter_in_wheels(values: HeaderValues, keys: Iterable[str]) -> str | None:
     >>> [filter_in_wheels(HeaderValues({"A": "open1-6", "B": b}), "AB") for b in ("r_G0303", "Open")]
     ['r_G0303', 'empty']
     """
-    slots = [" ".join(name.split()) for key in keys if (name := values.text(key))]
+    slots = [collapse_whitespace(name) for key in keys if (name := values.text(key))]
     return ("~".join(name for name in slots if not _OPEN_SLOT.fullmatch(name)) or "empty") if slots else None
 
 

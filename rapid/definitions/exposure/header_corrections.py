@@ -7,6 +7,7 @@ matter when an old night is reprocessed. To add a correction, add an entry to on
 from collections.abc import Mapping
 from typing import Any
 
+from rapid.base.runtime.numbers import wrap_to_180_deg
 from rapid.definitions.exposure.header_values import HeaderValues
 
 _DOME_CLOSED_RANGES = (
@@ -39,7 +40,7 @@ def corrected_lsstcam(header: Mapping[str, Any], day_obs: int, seq_num: int) -> 
     if rotation is not None and 20250301 < day_obs < 20250422:
         changes["ROTPA"] = rotation - 90.0  # the header still used the previous camera's angle
     elif rotation is not None and day_obs == 20250422 and seq_num < 251:
-        changes["ROTPA"] = (rotation - 180.0 + 180.0) % 360.0 - 180.0
+        changes["ROTPA"] = wrap_to_180_deg(rotation - 180.0)
     if any(day == day_obs and first <= seq_num <= last for day, first, last in _DOME_CLOSED_RANGES):
         changes["VIGN_MIN"] = "FULLY"  # fully vignetted: no light from the sky
     for day, first, last, name, band in _FILTER_CORRECTIONS:

@@ -22,9 +22,13 @@ _MOVING_TARGET_PATTERN = re.compile(
 _NON_SIDEREAL_FLAG_KEYS = ("NONSIDER", "NONSID", "NON_SID", "NON-SID", "MTFLAG", "MOVTARG")
 _RA_RATE_KEYS = ("RATRACK", "RARATE", "RA_RATE", "RA-RATE", "TRKRATRA", "DRACOSD", "ESO TEL TARG ADDVELALPHA")
 _DEC_RATE_KEYS = ("DECTRACK", "DECRATE", "DEC_RATE", "DEC-RATE", "TRKRATDE", "ESO TEL TARG ADDVELDELTA")
-SIDEREAL_ARCSEC_PER_S = 15.041
 
-_SIDEREAL_RATES = (SIDEREAL_ARCSEC_PER_S, SIDEREAL_ARCSEC_PER_S / 3600, 1.0)
+SIDEREAL_ARCSEC_PER_S = 15.041
+"""Rate at which the right ascension of a telescope at rest grows."""
+
+SIDEREAL_DEG_PER_S = SIDEREAL_ARCSEC_PER_S / 3600
+
+_SIDEREAL_RATES = (SIDEREAL_ARCSEC_PER_S, SIDEREAL_DEG_PER_S, 1.0)
 """The sidereal rate in arcsec/s, in deg/s, and in units of itself.
 
 Some mounts write the total tracking rate in right ascension, so these values mean ordinary sidereal tracking.

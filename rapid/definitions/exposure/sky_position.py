@@ -8,6 +8,8 @@ import math
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from rapid.base.runtime.numbers import wrap_to_180_deg
+
 _J2000 = datetime.fromisoformat("2000-01-01T12:00:00")
 
 
@@ -60,7 +62,7 @@ class Site:
     @property
     def converted_from_radians(self) -> "Site":
         """The site that is meant if the numbers are radians."""
-        return Site(math.degrees(self.latitude_deg), (math.degrees(self.longitude_deg) + 180.0) % 360.0 - 180.0)
+        return Site(math.degrees(self.latitude_deg), wrap_to_180_deg(math.degrees(self.longitude_deg)))
 
 
 def _days_since_j2000(utc: datetime) -> float:

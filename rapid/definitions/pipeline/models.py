@@ -5,7 +5,6 @@ after the exposure's summary exists. Pipelines and rules are read from YAML and 
 mistake is reported then, with its field.
 """
 
-import hashlib
 import json
 import re
 from fnmatch import fnmatchcase
@@ -16,6 +15,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Discriminator, Field, Tag, ValidationInfo, field_validator, model_validator
 
+from rapid.base.text.checksums import sha256_hex
 from rapid.definitions.camera.models import DetectorPurpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.site_fields import CameraName, ImageTypeName
@@ -200,7 +200,7 @@ class Pipeline(FrozenModel):
         """Return the sha256 of everything that affects the result."""
         # `after_runs` decides when the afterburner runs, and `kind` how results are judged. Neither changes a result.
         text = json.dumps(self.model_dump(mode="json", exclude={"description", "after_runs", "kind"}), sort_keys=True)
-        return hashlib.sha256(text.encode()).hexdigest()
+        return sha256_hex(text)
 
 
 class ValueCondition(FrozenModel):

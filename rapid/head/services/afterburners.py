@@ -17,6 +17,7 @@ from collections.abc import Iterable, Mapping
 import structlog
 
 from rapid.base.runtime.mappings import drop_keys
+from rapid.base.runtime.numbers import clamp
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.pipeline.models import Pipeline, base_pipeline_name
 from rapid.errors import RapidError, RefusedError, StoreError
@@ -109,7 +110,7 @@ class AfterburnerScheduler(LeaderService):
     @property
     def _read_timeout_s(self) -> float:
         due_s = min(self._partial_since_s.values(), default=math.inf) + self._partial_summary_timeout_s
-        return min(max(due_s - time.monotonic(), 0.05), EVENT_READ_TIMEOUT_S)
+        return clamp(due_s - time.monotonic(), 0.05, EVENT_READ_TIMEOUT_S)
 
     def _find_newly_summarised(self, events: Iterable[Event]) -> set[BatchKey]:
         """Return the batches that have an afterburner and a new summary.

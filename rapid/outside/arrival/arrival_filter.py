@@ -4,7 +4,6 @@ Only the most recent raws are remembered, so a repeated raw may be reported as n
 and the results store recognise a raw that is enqueued a second time.
 """
 
-import hashlib
 import time
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -12,6 +11,7 @@ from datetime import UTC, datetime
 import structlog
 
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.base.text.checksums import sha256_hex
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.detector_files import split_uri
@@ -142,7 +142,7 @@ def format_uri(uri: str) -> str:
     text = uri.encode(errors="backslashreplace").decode()
     if len(text) <= MAX_URI_LENGTH:
         return text
-    digest = hashlib.sha256(text.encode()).hexdigest()[:12]  # keeps URIs with the same beginning distinct
+    digest = sha256_hex(text)[:12]  # keeps URIs with the same beginning distinct
     return f"{text[: MAX_URI_LENGTH - 16]}... {digest}"
 
 

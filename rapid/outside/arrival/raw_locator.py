@@ -7,7 +7,6 @@ otherwise its `Fingerprint`.
 """
 
 import contextlib
-import hashlib
 import heapq
 import os
 from collections.abc import Callable, Iterator, Sequence
@@ -15,6 +14,7 @@ from dataclasses import dataclass
 from functools import cache, lru_cache
 from pathlib import Path
 
+from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.locations import split_locations
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.common_keys import has_rubin_headers
@@ -359,7 +359,7 @@ def _hash_ends(file: str, size_bytes: int, _version: object) -> str:
 
 @lru_cache(maxsize=N_CACHED_HEADERS)
 def _read_checksum(uri: str, _version: object) -> str:
-    return hashlib.sha256(read_raw(uri)).hexdigest()
+    return sha256_hex(read_raw(uri))
 
 
 def _to_file(uri: str) -> str:

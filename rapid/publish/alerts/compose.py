@@ -1,6 +1,5 @@
 """Write the message about an alert: subject, cause, action, key metrics, link and the exposure's image."""
 
-import hashlib
 import io
 import re
 import threading
@@ -16,7 +15,8 @@ from payloads.measured import as_finite_float
 from payloads.night.exposures import measured_transparency
 from rapid.alerts.messages import Message, Status
 from rapid.base.runtime.threads import start_in_thread
-from rapid.base.text.plain_text import one_line
+from rapid.base.text.checksums import sha256_hex
+from rapid.base.text.plain_text import collapse_whitespace, one_line
 from rapid.definitions.exposure.names import has_real_seq_num, short_name_exposure
 from rapid.definitions.exposure.times import as_utc
 from rapid.definitions.metrics import describe
@@ -172,7 +172,7 @@ def encode_picture(picture: "Image.Image") -> bytes:
 
 
 def _digest(text: str) -> str:
-    return hashlib.sha256(text.encode()).hexdigest()[:32]
+    return sha256_hex(text)[:32]
 
 
 def _make_title(text: str) -> str:
@@ -183,7 +183,7 @@ def _make_title(text: str) -> str:
     >>> _make_title("Out of focus since 05:53 UTC: FWHM 1.65″ (limit 1.10″), 1.3″ of it from defocus. Move.")
     'Out of focus since 05:53 UTC'
     """
-    title = re.split(r"\.(?:\s|$)", " ".join(text.split()))[0]
+    title = re.split(r"\.(?:\s|$)", collapse_whitespace(text))[0]
     if len(title) > MAX_TITLE_LENGTH:
         title = re.split(r"[:,;] | \(", re.sub(r"^\d+: ", "", title))[0]
     title = title[:1].upper() + title[1:]

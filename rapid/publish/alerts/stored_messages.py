@@ -1,7 +1,6 @@
 """The base class of senders that ask the alert store what is due, and send it through an outbox."""
 
 import asyncio
-import hashlib
 import threading
 import uuid
 from abc import ABC, abstractmethod
@@ -12,6 +11,7 @@ from typing import ClassVar
 
 from rapid.base.runtime.backoff import wait_for_event
 from rapid.base.runtime.outage import Outage
+from rapid.base.text.checksums import sha256_hex
 from rapid.board.publishing.status import DestinationStatus
 from rapid.publish.outbox import Outbox
 
@@ -27,7 +27,7 @@ MAX_FAILURES = 10
 
 def short_digest(text: str) -> str:
     """Return the form in which a recipient is stored, because its address may be long or secret."""
-    return hashlib.sha256(text.encode()).hexdigest()[:16]
+    return sha256_hex(text)[:16]
 
 
 def make_unique_content() -> bytes:

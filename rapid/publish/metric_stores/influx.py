@@ -17,6 +17,7 @@ import urllib3
 from pydantic import Field, SecretStr, model_validator
 
 from rapid.base.http.http_client import HttpClient, HttpResponse
+from rapid.base.text.plain_text import collapse_whitespace
 from rapid.definitions.exposure.ids import day_obs_to_datetime
 from rapid.documents import FrozenModel
 from rapid.errors import StoreError
@@ -87,7 +88,7 @@ def _nanoseconds(moment: datetime) -> int:
 
 def _clean_tag(text: str) -> str:
     # A line break would end the record, and a backslash at the end of a tag would escape what follows.
-    return " ".join(text.split()).rstrip("\\") or "none"
+    return collapse_whitespace(text).rstrip("\\") or "none"
 
 
 def _escape_tag(text: str) -> str:
@@ -104,7 +105,7 @@ def _format_field(value: Scalar, max_length: int = MAX_TEXT_LENGTH) -> str:
         return "true" if value else "false"
     if isinstance(value, int | float):
         return repr(float(value))
-    return f'"{" ".join(str(value).split())[:max_length].translate(_ESCAPED_TEXT)}"'
+    return f'"{collapse_whitespace(str(value))[:max_length].translate(_ESCAPED_TEXT)}"'
 
 
 class InfluxSink:

@@ -8,6 +8,7 @@ from typing import Any
 from pydantic import Field
 
 from payloads.verdict.verdict import Action, recall_advice
+from rapid.base.text.plain_text import collapse_whitespace
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import Scalar
 
@@ -135,7 +136,7 @@ class AlertCondition(FrozenModel):
         cause, _, action = self.text.partition(" Action: ")  # Earlier releases have a verdict's action only here.
         if action or not self.action:
             return cause, action
-        return " ".join(self.text.replace(self.action, "").split()), self.action
+        return collapse_whitespace(self.text.replace(self.action, "")), self.action
 
     def as_history(self) -> "AlertCondition":
         """Return the problem with its action in the past tense, so that nobody carries it out twice."""

@@ -13,6 +13,7 @@ from payloads.focus.night import NightFocus
 from payloads.focus.points import FocuserUnit
 from payloads.verdict.features.units import convert_features
 from payloads.verdict.focus_points import read_focus_points
+from rapid.base.runtime.numbers import clamp
 from rapid.definitions.camera.models import Camera
 from rapid.documents import NoExtraFieldsModel
 from rapid.errors import RefusedError
@@ -140,7 +141,7 @@ class FocusStore(SqlStore):
 
     def _describe_term(self, term: Term) -> LearnedTerm:
         error = max(term.error, self.unit.resolution / 10)
-        decimals = min(max(1 - math.floor(math.log10(error)), self.unit.decimals), self.unit.decimals + 1)
+        decimals = clamp(1 - math.floor(math.log10(error)), self.unit.decimals, self.unit.decimals + 1)
         return LearnedTerm(
             value=round(term.value, decimals),
             error=round(error, decimals),

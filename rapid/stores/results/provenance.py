@@ -1,10 +1,10 @@
 """Combine the provenance of detector results into the provenance of their summary. These functions do no I/O."""
 
-import hashlib
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from itertools import groupby
 
+from rapid.base.text.checksums import sha256_hex
 from rapid.stores.results.models import DetectorResult, Provenance, SummaryProvenance
 
 
@@ -17,7 +17,7 @@ def compute_checksum(checksums: Mapping[int, str]) -> str:
     True
     """
     lines = "".join(f"{number} {checksum}\n" for number, checksum in sorted(checksums.items()))
-    return hashlib.sha256(lines.encode()).hexdigest()
+    return sha256_hex(lines)
 
 
 def format_detector_ranges(numbers: Iterable[int]) -> str:

@@ -1,6 +1,5 @@
 """Get files back into a results store that has lost them, and take over files whose origin is not recorded."""
 
-import hashlib
 import json
 import re
 from collections import defaultdict
@@ -14,6 +13,7 @@ from typing import Any
 from pydantic import ValidationError
 
 from rapid.base.runtime.mappings import drop_keys
+from rapid.base.text.checksums import sha256_hex
 from rapid.base.text.stored_records import read_record
 from rapid.base.text.validation_errors import format_first_error
 from rapid.definitions.exposure.fits_header import scan
@@ -153,7 +153,7 @@ class Recovery:
                     self.calibs.append(self._recover_calib(camera, file.key, store.get(file.key)).calib_id)
 
     def _recover_calib(self, camera: str, path: str, data: bytes) -> CalibRecord:
-        sha256 = hashlib.sha256(data).hexdigest()
+        sha256 = sha256_hex(data)
         if not path.endswith(f"-{sha256[:12]}.fits"):
             raise ValueError("its contents do not match the checksum in its name")
         header = scan(data).primary

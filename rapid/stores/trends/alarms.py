@@ -13,6 +13,7 @@ import sqlalchemy as sa
 from payloads.trend.alarms import compare_alarms
 from payloads.trend.models import Alarm, AlarmState
 from rapid.base.text.json_text import replace_non_finite
+from rapid.base.text.plain_text import collapse_whitespace
 from rapid.base.text.stored_records import dump_record, read_record
 from rapid.errors import FieldError, NotFoundError, RefusedError
 from rapid.stores.results.sql import SqlStore, add_row, cast_to_text, match_values, to_naive_utc
@@ -107,7 +108,7 @@ class AlarmStore(SqlStore):
         AcknowledgedAlreadyError
             Raised if it was acknowledged before.
         """
-        reason = " ".join(reason.split())
+        reason = collapse_whitespace(reason)
         if not reason:
             raise AlarmError("reason", "must describe the cause, or the action taken")
         if len(reason) > MAX_REASON_LENGTH:

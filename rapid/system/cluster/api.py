@@ -14,6 +14,7 @@ from kubernetes.client.exceptions import ApiException
 from urllib3.exceptions import HTTPError
 
 from rapid.base.runtime.backoff import backoff_delay
+from rapid.base.runtime.numbers import clamp
 from rapid.errors import ConfigurationError, NotFoundError, RapidError, RefusedError, Retry, StoreError
 from rapid.system.cluster.converters import read_pod, read_workload
 from rapid.system.cluster.models import Pod, Workload, WorkloadKind
@@ -308,7 +309,7 @@ def _translate_error(error: ApiException, namespace: str) -> RapidError:
 def _read_retry_after(error: ApiException) -> float | None:
     text = (error.headers or {}).get("Retry-After", "")
     try:
-        return min(max(float(text), 0.0), MAX_BACKOFF_S)
+        return clamp(float(text), 0.0, MAX_BACKOFF_S)
     except (TypeError, ValueError):
         return None
 

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 
 from pydantic import AliasChoices, Field, model_validator
 
+from rapid.base.runtime.numbers import clamp
 from rapid.base.text.plurals import pluralize
 from rapid.documents import FrozenModel
 from rapid.errors import RapidError
@@ -108,7 +109,7 @@ class ScalingDecider:
         """Return the decision for a group of the given size under the given load."""
         policy = self.policy
         needed_size, reason = self._estimate_needed_size(current_size, load)
-        bounded_size = min(max(needed_size, policy.min_workers), policy.max_workers)
+        bounded_size = clamp(needed_size, policy.min_workers, policy.max_workers)
         if bounded_size != needed_size:
             reason += f"; bounds are {policy.min_workers} to {policy.max_workers}"
         if bounded_size > current_size:

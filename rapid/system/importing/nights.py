@@ -9,6 +9,7 @@ from payloads.verdict.features.models import Features
 from payloads.verdict.judge import is_judged_by_features
 from payloads.verdict.requirements import Requirements
 from payloads.verdict.verdict import Verdict
+from rapid.base.text.plain_text import collapse_whitespace
 from rapid.definitions.camera.models import Camera
 from rapid.judging.series import SeriesJudge
 from rapid.stores.results.imported import ImportedStore
@@ -61,7 +62,7 @@ class NightImporter:
                 verdict, features = self._judge(summary, results)
             except (ValueError, ArithmeticError) as error:  # The values of one visit must not stop the others.
                 row = next(iter(visits[exposure].rows.values()))[0]
-                reason = f"a value is impossible ({' '.join(str(error).split())[:200]})"
+                reason = f"a value is impossible ({collapse_whitespace(str(error))[:200]})"
                 night.problems.append(f"{row}: visit {exposure} cannot be judged: {reason}")
                 continue
             summary.verdict = verdict
