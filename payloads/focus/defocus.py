@@ -42,4 +42,4 @@ def focus_offset_um(intra_diameter_px: float, extra_diameter_px: float, *, f_rat
     22.6
     """
     half_difference = (extra_diameter_px - intra_diameter_px) / 2.0
-    return half_difference / 2.0 * pixel_mm * 1000.0 / beam_slope(f_ratio)
+    return defocus_from_diameter_um(half_difference, f_ratio=f_ratio, pixel_mm=pixel_mm)

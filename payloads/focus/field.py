@@ -38,11 +38,6 @@ class FieldFit:
     errors_um: NDArray[np.float64]
     rms_um: NDArray[np.float64]
 
-    @property
-    def n_terms(self) -> int:
-        """Field terms fitted: 1, 3 or 6."""
-        return len(self.coefficients_um)
-
 
 def field_basis(thx_deg: NDArray[np.float64], thy_deg: NDArray[np.float64], n_terms: int) -> NDArray[np.float64]:
     """Return the field Zernikes 1 to ``n_terms`` at field angles, of shape (n, n_terms)."""

@@ -22,14 +22,13 @@ def plot_focus_sweep(
     fwhm_arcsec: ArrayLike,
     fit: FocusFit,
     *,
-    error_arcsec: ArrayLike | None = None,
     title: str = "Focus sweep",
 ) -> bytes:
     """Draw the points, the curve and best focus.
 
     Parameters
     ----------
-    z_mm, fwhm_arcsec, error_arcsec
+    z_mm, fwhm_arcsec
         The arguments of `payloads.focus.sweep.fit_focus_sweep`.
 
     Returns
@@ -50,18 +49,7 @@ def plot_focus_sweep(
     grid = np.linspace(left - margin, right + margin, 300)
     axes.plot(grid * 1000.0, fit.fwhm_at(grid), color=CURVE_COLOUR, lw=2, zorder=2)
     used = fit.used & is_finite
-    error_bars = None if error_arcsec is None else np.asarray(error_arcsec, dtype=np.float64)[used]
-    axes.errorbar(
-        z[used] * 1000.0,
-        fwhm[used],
-        yerr=error_bars,
-        fmt="o",
-        color=POINT_COLOUR,
-        ms=7,
-        capsize=3,
-        lw=0,
-        elinewidth=1.5,
-    )
+    axes.plot(z[used] * 1000.0, fwhm[used], "o", color=POINT_COLOUR, ms=7, zorder=2.1)
     is_outlier = is_finite & ~fit.used
     if is_outlier.any():
         axes.plot(z[is_outlier] * 1000.0, fwhm[is_outlier], "x", color=MUTED_COLOUR, ms=9, mew=2, label="outlier")

@@ -53,8 +53,6 @@ class FocusFit:
         FWHM at best focus; None if the fitted curve is below zero there (the sweep is too wide or too noisy).
     slope_arcsec_per_mm
         Growth of the FWHM far from focus, k.
-    chi2, n_dof
-        Values for the points used. If no errors were given, they are scaled so that chi2 equals ``n_dof``.
     fractional_scatter
         Scatter of the points used about the curve, as a fraction of the FWHM; None if there are only three.
     coefficients : (float, float, float)
@@ -64,7 +62,7 @@ class FocusFit:
     is_outside_sweep
         Best focus is outside the measured positions: its direction is reliable, its value is not.
     is_error_assumed
-        The errors follow from `ASSUMED_SCATTER`, because three points without errors do not give the scatter.
+        The errors follow from `ASSUMED_SCATTER`, because three points do not give the scatter.
     is_bracketed
         The FWHM was measured to rise significantly on both sides of best focus. Otherwise it must not be advised.
     total_error_mm
@@ -78,8 +76,6 @@ class FocusFit:
     best_fwhm_arcsec: float | None
     best_fwhm_error_arcsec: float | None
     slope_arcsec_per_mm: float
-    chi2: float
-    n_dof: int
     fractional_scatter: float | None
     origin_mm: float
     coefficients: tuple[float, float, float]
@@ -101,22 +97,21 @@ class FocusFit:
 class _Solution:
     coefficients: NDArray[np.float64]
     covariance: NDArray[np.float64]
-    sigma: NDArray[np.float64]
     chi2: float
 
 
-def _solve(z: NDArray[np.float64], fwhm: NDArray[np.float64], error: NDArray[np.float64] | None) -> _Solution:
+def _solve(z: NDArray[np.float64], fwhm: NDArray[np.float64]) -> _Solution:
     """Fit FWHM^2 = a z^2 + b z + c, z scaled to about 1.
 
     The error of FWHM^2 is 2 FWHM sigma, with the FWHM of the *curve*. With the FWHM of the points, low points would get
-    more weight and bias the curve. Without given errors, sigma is the same fraction of every FWHM.
+    more weight and bias the curve. Sigma is the same fraction of every FWHM.
     """
     terms = np.column_stack((z**2, z, np.ones_like(z)))
     curve: NDArray[np.float64] = fwhm
     coefficients: NDArray[np.float64] = np.zeros(3)
     sigma = np.ones_like(fwhm)
     for _ in range(N_REWEIGHTS):
-        sigma = np.asarray(2.0 * curve * (curve if error is None else error), dtype=np.float64)
+        sigma = 2.0 * curve * curve
         coefficients = np.asarray(
             np.linalg.lstsq(terms / sigma[:, None], fwhm**2 / sigma, rcond=None)[0], dtype=np.float64
         )
@@ -128,27 +123,23 @@ def _solve(z: NDArray[np.float64], fwhm: NDArray[np.float64], error: NDArray[np.
     except np.linalg.LinAlgError as singular:
         raise PayloadError("the sweep's positions do not determine a curve") from singular
     chi2 = float((((fwhm**2 - terms @ coefficients) / sigma) ** 2).sum())
-    return _Solution(coefficients, covariance, sigma, chi2)
+    return _Solution(coefficients, covariance, chi2)
 
 
-def _find_worst_outlier(
-    z: NDArray[np.float64], fwhm: NDArray[np.float64], error: NDArray[np.float64] | None, used: NDArray[np.bool_]
-) -> int | None:
+def _find_worst_outlier(z: NDArray[np.float64], fwhm: NDArray[np.float64], used: NDArray[np.bool_]) -> int | None:
     """Return the index of the worst outlier from a leave-one-out fit; None if no point deviates by `REJECT_SIGMA`."""
     worst, worst_deviation_sigma = None, REJECT_SIGMA
     for k in np.flatnonzero(used):
         others = used.copy()
         others[k] = False
-        fit = _solve(z[others], fwhm[others], None if error is None else error[others])
+        fit = _solve(z[others], fwhm[others])
         n_dof = int(np.count_nonzero(others)) - 3
         reduced_chi2 = fit.chi2 / n_dof
         terms = np.array([z[k] ** 2, z[k], 1.0])
         expected_fwhm_squared = float(terms @ fit.coefficients)
         expected_fwhm = math.sqrt(max(expected_fwhm_squared, (0.5 * float(fwhm[others].min())) ** 2))
-        point_error = 2.0 * expected_fwhm * (expected_fwhm if error is None else float(error[k]))
-        variance = (point_error**2 + float(terms @ fit.covariance @ terms)) * (
-            reduced_chi2 if error is None else max(reduced_chi2, 1.0)
-        )
+        point_error = 2.0 * expected_fwhm * expected_fwhm
+        variance = (point_error**2 + float(terms @ fit.covariance @ terms)) * reduced_chi2
         # Assume at least 1 % noise of the FWHM, so that tiny deviations from a perfect curve are not outliers.
         deviation_sigma = abs(fwhm[k] ** 2 - expected_fwhm_squared) / math.sqrt(
             variance + (0.02 * expected_fwhm**2) ** 2
@@ -158,8 +149,11 @@ def _find_worst_outlier(
     return worst
 
 
-def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, error_arcsec: ArrayLike | None = None) -> FocusFit:
+def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike) -> FocusFit:
     """Fit best focus.
+
+    All sizes get the same fractional error. The errors of the result follow from the scatter about the curve, or from
+    `ASSUMED_SCATTER` if there are only three points.
 
     Parameters
     ----------
@@ -167,9 +161,6 @@ def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, error_arcsec: Array
         Focus positions.
     fwhm_arcsec : array_like of shape (n,)
         The FWHM at each position, or any other width that adds in quadrature. NaN marks a missing one.
-    error_arcsec : array_like of shape (n,), optional
-        Their standard errors. Without them, all sizes get the same fractional error. The errors of the result then
-        follow from the scatter about the curve, or from `ASSUMED_SCATTER` if there are only three points.
 
     Returns
     -------
@@ -180,18 +171,13 @@ def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, error_arcsec: Array
     PayloadError
         Raised if there are fewer than three good points or positions, or the curve does not bend upwards.
     ValueError
-        Raised if the lengths differ, or an error is not positive.
+        Raised if the lengths differ.
     """
     z_all = np.atleast_1d(np.asarray(z_mm, dtype=np.float64))
     fwhm_all = np.atleast_1d(np.asarray(fwhm_arcsec, dtype=np.float64))
-    error_all = None if error_arcsec is None else np.atleast_1d(np.asarray(error_arcsec, dtype=np.float64))
-    if z_all.shape != fwhm_all.shape or (error_all is not None and error_all.shape != z_all.shape):
-        raise ValueError("positions, sizes and errors of a sweep must have the same length")
+    if z_all.shape != fwhm_all.shape:
+        raise ValueError("positions and sizes of a sweep must have the same length")
     used = np.isfinite(z_all) & np.isfinite(fwhm_all) & (np.nan_to_num(fwhm_all) > 0.0)
-    if error_all is not None:
-        if (error_all[used] <= 0.0).any() or not np.isfinite(error_all[used]).all():
-            raise ValueError("errors of image sizes must be positive")
-        error_all = np.where(used, error_all, 1.0)
     n = int(np.count_nonzero(used))
     if n < MIN_SWEEP_POINTS:
         raise PayloadError(f"a focus sweep needs {MIN_SWEEP_POINTS} measured images, not {n}", n_points=n)
@@ -203,17 +189,13 @@ def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, error_arcsec: Array
     fwhm = np.where(used, fwhm_all, 1.0)
     n_rejectable = int(MAX_REJECTED_FRACTION * n) if n >= MIN_POINTS_FOR_REJECTION else 0
     for _ in range(n_rejectable):
-        worst = _find_worst_outlier(z, fwhm, error_all, used)
+        worst = _find_worst_outlier(z, fwhm, used)
         if worst is None:
             break
         used[worst] = False
-    solution = _solve(z[used], fwhm[used], None if error_all is None else error_all[used])
+    solution = _solve(z[used], fwhm[used])
     n_dof = int(np.count_nonzero(used)) - 3
-    covariance = solution.covariance
-    chi2 = solution.chi2
-    if error_all is None:
-        covariance = covariance * (chi2 / n_dof if n_dof else ASSUMED_SCATTER**2)
-        chi2 = float(n_dof)
+    covariance = solution.covariance * (solution.chi2 / n_dof if n_dof else ASSUMED_SCATTER**2)
     a, b, c = (float(value) for value in solution.coefficients)
     if a <= MIN_CURVATURE * abs(c) or a < MIN_CURVATURE_SIGMA * math.sqrt(covariance[0, 0]):
         raise PayloadError("the FWHM does not pass through a minimum, so there is no best focus", curvature=a)
@@ -231,10 +213,8 @@ def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, error_arcsec: Array
     likely_scatter = math.sqrt(
         (n_dof * (scatter or 0.0) ** 2 + N_ASSUMED_DOF * ASSUMED_SCATTER**2) / (n_dof + N_ASSUMED_DOF)
     )
-    likely_error_mm = error_mm
-    if error_all is None:
-        error_per_scatter_mm = math.sqrt(float(z0_gradient @ solution.covariance @ z0_gradient)) * half_range_mm
-        likely_error_mm = max(error_mm, likely_scatter * error_per_scatter_mm)
+    error_per_scatter_mm = math.sqrt(float(z0_gradient @ solution.covariance @ z0_gradient)) * half_range_mm
+    likely_error_mm = max(error_mm, likely_scatter * error_per_scatter_mm)
     smallest = float(fwhm[used].min())
     depth_mm = max(best_fwhm or 0.0, 0.5 * smallest) / math.sqrt(a) * half_range_mm
     is_higher = fwhm[used] >= smallest * (1.0 + MIN_RISE_SIGMA * likely_scatter)
@@ -253,12 +233,10 @@ def fit_focus_sweep(z_mm: ArrayLike, fwhm_arcsec: ArrayLike, error_arcsec: Array
         if best_fwhm is None
         else math.sqrt(float(f0_gradient @ covariance @ f0_gradient)) / (2.0 * best_fwhm),
         slope_arcsec_per_mm=math.sqrt(a) / half_range_mm,
-        chi2=chi2,
-        n_dof=n_dof,
         fractional_scatter=scatter,
         origin_mm=origin,
         coefficients=(a / half_range_mm**2, b / half_range_mm, c),
         used=used,
         is_outside_sweep=not float(positions.min()) <= best <= float(positions.max()),
-        is_error_assumed=error_all is None and n_dof == 0,
+        is_error_assumed=n_dof == 0,
     )

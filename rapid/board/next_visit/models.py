@@ -14,7 +14,6 @@ from typing import Any
 from pydantic import BaseModel, ConfigDict, Field, field_validator, model_validator
 
 from rapid.base.text.json_text import load_json
-from rapid.definitions.exposure.header_words import filter_to_band
 from rapid.definitions.exposure.times import leap_seconds
 
 _TAI_EPOCH = datetime(1970, 1, 1)  # noqa: DTZ001 - a TAI moment has no zone of its own
@@ -120,17 +119,6 @@ class NextVisit(BaseModel):
     def physical_filters(self) -> tuple[str, ...]:
         """Announced filters; empty means any."""
         return tuple(name for part in self.filters.split(",") if (name := part.strip()))
-
-    def has_filter(self, physical_filter: str | None) -> bool:
-        """Whether a filter was announced, by its name or only by its band.
-
-        Examples
-        --------
-        >>> NextVisit(groupId="g", instrument="LSSTCam", filters="r").has_filter("r_57")
-        True
-        """
-        names = self.physical_filters
-        return not names or physical_filter in names or (filter_to_band(physical_filter) or "?") in names
 
     def merge_detectors(self, earlier: "NextVisit | None") -> "NextVisit":
         """Add the detectors of an earlier, otherwise equal announcement; fan-out messages have one detector each.

@@ -146,7 +146,7 @@ def test_the_field_gets_as_many_terms_as_the_sites_constrain(n_side, n_terms):
     truth = rng.normal(size=(n_terms, 2))
     errors = np.full((len(x), 2), 0.02)
     fit = fit_field(x, y, field_basis(x, y, n_terms) @ truth + rng.normal(size=(len(x), 2)) * 0.02, errors)
-    assert fit.n_terms == n_terms
+    assert len(fit.coefficients_um) == n_terms
     assert np.abs((fit.coefficients_um - truth) / fit.errors_um).max() < 4.5
     assert np.isnan(fit.rms_um).all() == (len(x) == n_terms)
 
@@ -154,7 +154,7 @@ def test_the_field_gets_as_many_terms_as_the_sites_constrain(n_side, n_terms):
 def test_sites_on_a_line_have_no_tilt_across_it():
     x = np.linspace(-1, 1, 6)
     fit = fit_field(x, x, np.ones((6, 1)), np.full((6, 1), 0.1))
-    assert fit.n_terms == 1
+    assert len(fit.coefficients_um) == 1
     assert fit.coefficients_um[0, 0] == pytest.approx(1.0)
 
 

@@ -52,20 +52,6 @@ def test_a_perfect_sweep_returns_its_curve():
     np.testing.assert_allclose(fit.fwhm_at(z), compute_focus_curve(z), rtol=1e-6)
 
 
-@pytest.mark.slow("fits many sweeps")
-def test_given_errors_set_chi2_and_the_weights():
-    rng = np.random.default_rng(6)
-    z = np.linspace(-0.1, 0.1, 12)
-    error = np.where(np.arange(12) % 2, 0.01, 0.08)
-    pulls, chi2 = [], []
-    for _ in range(300):
-        fit = fit_focus_sweep(z, compute_focus_curve(z) + error * rng.normal(size=12), error)
-        pulls.append((fit.best_focus_mm - 0.05) / fit.best_focus_error_mm)
-        chi2.append(fit.chi2 / fit.n_dof)
-    assert np.mean(chi2) == pytest.approx(1.0, abs=0.1)
-    assert np.std(pulls) == pytest.approx(1.0, abs=0.15)
-
-
 @pytest.mark.parametrize("outlier", [0, 4, 8], ids=["first", "middle", "last"])
 def test_an_outlier_is_left_out_and_named(outlier):
     rng = np.random.default_rng(7)
@@ -121,14 +107,11 @@ def test_three_points_are_fitted_with_an_error_that_holds(noise):
         assert fit.fractional_scatter is None
         pulls.append((fit.best_focus_mm - 0.05) / fit.best_focus_error_mm)
     assert np.std(pulls) == pytest.approx(noise / 0.05, rel=0.2)
-    assert not fit_focus_sweep(z, compute_focus_curve(z), np.full(3, 0.02)).is_error_assumed
 
 
 def test_invalid_arguments_raise_value_error():
     with pytest.raises(ValueError, match="same length"):
         fit_focus_sweep([0, 1, 2, 3], [1, 1, 1])
-    with pytest.raises(ValueError, match="positive"):
-        fit_focus_sweep([0, 1, 2, 3], [2, 1, 1, 2], [0.1, 0.0, 0.1, 0.1])
 
 
 def test_astigmatism_flips_at_focus():
@@ -149,7 +132,7 @@ def test_the_plot_is_a_picture(best):
     fwhm = compute_focus_curve(z, best=best)
     fwhm[2] = np.nan
     fit = fit_focus_sweep(z, fwhm)
-    png = plot_focus_sweep(z, fwhm, fit, error_arcsec=np.full(9, 0.02))
+    png = plot_focus_sweep(z, fwhm, fit)
     assert png.startswith(b"\x89PNG")
     width, height = int.from_bytes(png[16:20], "big"), int.from_bytes(png[20:24], "big")
     assert (width, height) == (1200, 750)

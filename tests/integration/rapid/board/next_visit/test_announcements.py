@@ -327,10 +327,10 @@ def test_an_announcement_is_valid_until_some_time_after_its_end() -> None:
     assert NextVisit(groupId="g", instrument="x", startTime=4e9).remaining_validity_s(now_s=0.0) == 6 * 3600.0
 
 
-def test_filters_match_by_name_or_band_and_none_matches_any() -> None:
+def test_filters_are_a_list_that_may_be_empty() -> None:
     visit = NextVisit(groupId="g", instrument="LSSTCam", filters="r_57, i")
-    assert [visit.has_filter(name) for name in ("r_57", "i_39", "g_6", None)] == [True, True, False, False]
-    assert NextVisit(groupId="g", instrument="LSSTCam").has_filter("g_6")
+    assert visit.physical_filters == ("r_57", "i")
+    assert NextVisit(groupId="g", instrument="LSSTCam").physical_filters == ()
 
 
 def test_an_invalid_pointing_becomes_none() -> None:

@@ -96,8 +96,6 @@ async def test_the_messages_for_all_detectors_become_one_visit(platform, tmp_pat
                     service.kill()
                     await service.wait()
             (state,) = await visits.states()
-    assert (state.visit.group_id, state.visit.pointing_deg, state.visit.has_filter("g_6")) == (
-        GROUP,
-        (134.5, -65.25),
-        False,
-    )
+    assert (state.visit.group_id, state.visit.pointing_deg) == (GROUP, (134.5, -65.25))
+    assert state.visit.physical_filters
+    assert "g_6" not in state.visit.physical_filters
