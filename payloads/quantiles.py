@@ -7,12 +7,12 @@ import math
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import ArrayLike, NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
 
 
-def median(values: NDArray[Any]) -> float:
+def median(values: ArrayLike) -> float:
     """Return the median of all values; NaN if one of them is NaN, or without any.
 
     Examples
@@ -20,8 +20,8 @@ def median(values: NDArray[Any]) -> float:
     >>> median(np.array([4.0, 1.0, 2.0, 9.0]))
     3.0
     """
-    ordered, n = values.flatten(), values.size
-    ordered.sort()
+    ordered = np.sort(values, axis=None)
+    n = ordered.size
     if not n or math.isnan(ordered[-1]):  # NaN is sorted last
         return math.nan
     return float(ordered[(n - 1) // 2] / 2 + ordered[n // 2] / 2)

@@ -18,6 +18,7 @@ from payloads.isr.colours import grey_sample, has_colour_filters
 from payloads.isr.statistics import clipped_statistics
 from payloads.mask import NOT_FOR_STATISTICS
 from payloads.plugin import Frame, Metric, PayloadConfig
+from payloads.quantiles import median
 from rapid.definitions.exposure.models import ImageType
 
 MIN_HOT_SIGMA = 5.0
@@ -155,7 +156,7 @@ def _values_over_amps(metrics_by_amp: dict[str, dict[str, Metric]], key: str) ->
 
 
 def _median(values: NDArray[np.float64]) -> float | None:
-    return float(np.median(values)) if len(values) else None
+    return median(values) if len(values) else None
 
 
 def _detector_metrics(

@@ -18,6 +18,7 @@ from payloads.combine.inputs import refuse_input
 from payloads.isr.inputs import make_amp_layout
 from payloads.isr.payload import Isr, IsrConfig
 from payloads.plugin import CalibPlane, CalibsWithReplacement, Frame, PayloadConfig
+from payloads.quantiles import median
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
 
@@ -113,7 +114,7 @@ class BuildCrosstalk:
             limit = np.maximum(self.config.significant_sigma * residuals.error[i], self.config.significant)
             frame.amps[target] = {
                 "coefficient_max": float(np.max(np.abs(coefficients[is_measured]))),
-                "coefficient_error_median": float(np.median(error[is_measured])),
+                "coefficient_error_median": median(error[is_measured]),
                 "n_sources": int(is_measured.sum()),
                 "n_residual": int(np.sum(np.abs(residual[np.isfinite(residual)]) > limit[np.isfinite(residual)])),
             }

@@ -13,7 +13,6 @@ from payloads import quantiles
 from payloads.calib_pixels import CalibPixels
 from payloads.calibration.sequence import InputExposure, load_input_exposures
 from payloads.combine.payload import BuildConfig, BuildDark, BuildFlat
-from payloads.gaussian import MAD_TO_SIGMA
 from payloads.isr.assemble import bin_image
 from payloads.plugin import EXCLUDED, CalibPlane, Frame, PayloadConfig
 from rapid.definitions.calib_kinds import calib_kind
@@ -111,7 +110,7 @@ def _median_and_scatter(values: NDArray[np.floating[Any]]) -> tuple[float, float
     # An odd step samples both odd and even rows, in case the electronics treat them differently.
     sample = values[:: max(values.size // MIN_SAMPLE_PIXELS - 1, 0) | 1]
     median = quantiles.median(sample)
-    return median, MAD_TO_SIGMA * quantiles.median(np.abs(sample - median))
+    return median, quantiles.robust_scatter(sample, median)
 
 
 def mask_bad_columns(bad: NDArray[np.bool_], *, min_count: int, gap: int) -> tuple[NDArray[np.bool_], int]:

@@ -17,6 +17,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.isr.statistics import clipped_statistics
 from payloads.mask import CR, NOT_FOR_STATISTICS
 from payloads.plugin import Frame
+from payloads.quantiles import median
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.models import ImageType
 from rapid.errors import PayloadError
@@ -79,7 +80,7 @@ def fit_linear_signal(times_s: NDArray[np.float64], measured: NDArray[np.float64
     weights = 1.0 / np.hypot(1e-3, 3.0 / measured) / rate
     coefficients = np.polyfit(measured / scale, rate, degree, w=weights)
     deviations = np.abs(np.polyval(coefficients, measured / scale) - rate) * weights
-    keep = deviations <= 5.0 * max(float(np.median(deviations)) * MAD_TO_SIGMA, 0.1)
+    keep = deviations <= 5.0 * max(median(deviations) * MAD_TO_SIGMA, 0.1)
     if np.count_nonzero(keep) > degree + 2:
         coefficients = np.polyfit(measured[keep] / scale, rate[keep], degree, w=weights[keep])
     return np.asarray(times_s * np.polyval(coefficients, 0.0))

@@ -23,6 +23,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import CR, NOT_FOR_STATISTICS
 from payloads.measured import get_number
 from payloads.plugin import Frame
+from payloads.quantiles import median
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Amp
 from rapid.definitions.exposure.models import ImageType
@@ -113,7 +114,7 @@ class BuildPtc:
                 "n_pairs": n_used,
                 "n_inputs": len(inputs),
                 "n_amps_fitted": len(gains),
-                "gain_median_electron_per_adu": float(np.median(gains)) if gains else None,
+                "gain_median_electron_per_adu": median(gains) if gains else None,
             }
         )
 
@@ -161,7 +162,7 @@ class BuildPtc:
         read_noises_adu: list[float],
         table_columns: dict[str, list[float | str | bool]],
     ) -> None:
-        noise_adu = float(np.median(read_noises_adu)) if read_noises_adu else None
+        noise_adu = median(read_noises_adu) if read_noises_adu else None
         # The variance of pairs includes the noise added by the overscan subtraction; the reported read noise does not.
         overscan_noise_factor = math.sqrt(overscan_variance_factor(amp))
         fit = fit_photon_transfer(

@@ -9,6 +9,7 @@ from numpy.typing import NDArray
 
 from payloads.combine.comparison import MAX_USUAL_FLAT_CHANGE
 from payloads.isr.pixel_sample import measure_median, measure_scatter
+from payloads.quantiles import median
 from rapid.definitions.calib_admission import HARMLESS_NOISE_FRACTION
 
 N_CELLS = 8
@@ -120,8 +121,8 @@ def _count_glowing(signatures: Sequence[InputSignature]) -> int:
 def _find_unlike(kind: str, signatures: Sequence[InputSignature]) -> dict[int, str]:
     levels = _stack_levels(kind, signatures)
     deviations = np.sqrt(np.mean((levels - np.median(levels, axis=0)) ** 2, axis=1))
-    usual_deviation = float(np.median(deviations))
-    usual_noise = float(np.median([signature.measured_noise for signature in signatures]))
+    usual_deviation = median(deviations)
+    usual_noise = median([signature.measured_noise for signature in signatures])
 
     unlike = {}
     for index, signature in enumerate(signatures):

@@ -34,6 +34,7 @@ from payloads.isr.steps import INVALID_PIXEL_PLANES
 from payloads.mask import BAD, NO_DATA
 from payloads.measured import as_finite_float, get_number
 from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame
+from payloads.quantiles import median
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.exposure.calib_conditions import CalibConditions
@@ -169,7 +170,7 @@ class _BuildBase:
         temperatures_c = [temperature for temperature in inputs.temperatures_c if temperature is not None]
         changes = {
             "includes_bias": includes_bias,
-            "temperature_c": float(np.median(temperatures_c)) if temperatures_c else None,
+            "temperature_c": median(temperatures_c) if temperatures_c else None,
         }
         if self.kind == "dark" and frame.camera.has_calibration_groups and not includes_bias:
             changes |= {"mixes_times": True, "dark_time_s": max(inputs.scales)}
@@ -222,7 +223,7 @@ class _BuildBase:
         if inputs.always_bad is None:
             inputs.always_bad = np.ones(image.shape, dtype=np.bool_)
         prepare_input(image, mask, np.float32(scale), inputs.always_bad.view(np.uint8))
-        inputs.signatures.append(InputSignature.of(image, expected_noise=float(np.median(inputs.noise[-1]))))
+        inputs.signatures.append(InputSignature.of(image, expected_noise=median(inputs.noise[-1])))
         stack.append(image)
 
     def _combine(
@@ -286,7 +287,7 @@ class _BuildBase:
                 "n_inputs": stack.n_images,
                 f"calib_mean_{unit}": detector_statistics[1] if detector_statistics else None,
                 f"calib_stdev_{unit}": detector_statistics[2] if detector_statistics else None,
-                f"input_scatter_{unit}": float(np.median(valid_scatters)) if valid_scatters else None,
+                f"input_scatter_{unit}": median(valid_scatters) if valid_scatters else None,
                 "input_level_mean_electron": float(np.mean(inputs.levels)),
                 "input_level_scatter_electron": float(np.std(inputs.levels)),
                 SERIES_SCATTER_METRIC: measure_series_scatter(self.kind, inputs.signatures),
@@ -429,7 +430,7 @@ class BuildFlat(_BuildBase):
         frame.metrics.update(
             n_inputs=stack.n_images,
             input_level_mean_electron=float(np.mean(inputs.levels)),
-            gain_pair_electron_per_adu=float(np.median(gains)) if gains else None,
+            gain_pair_electron_per_adu=median(gains) if gains else None,
         )
 
     def _compute_scale(self, frame: Frame, level: float) -> float:

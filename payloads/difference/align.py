@@ -17,6 +17,7 @@ from scipy.spatial import cKDTree
 from payloads.astrometry.matching import match_points, project
 from payloads.difference.detector_wcs import DetectorWcs, find_overlapping_tiles
 from payloads.difference.tiles import Tile
+from payloads.quantiles import median
 from rapid.definitions.camera.models import Camera, Detector
 
 MAX_POINTING_OFFSET_ARCSEC = 30.0
@@ -200,7 +201,7 @@ def align_images(input_images: Sequence[InputImage]) -> tuple[list[AlignedImage]
             scale *= 10.0 ** (0.4 * (reference_image.zero_point_mag - input_image.zero_point_mag))
             scale_method = "zero point"
         elif match is not None and len(match.point_indices) >= MIN_STARS_FOR_FLUX_SCALE:
-            scale = float(np.median(fluxes[match.reference_indices] / input_image.stars[match.point_indices, 2]))
+            scale = median(fluxes[match.reference_indices] / input_image.stars[match.point_indices, 2])
             scale_method = "stars"
         reference_stars.add(detector_wcs, input_image.stars, input_image.stars[:, 2] * scale)
         aligned.append(

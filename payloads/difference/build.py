@@ -20,6 +20,7 @@ from payloads.difference.tiles import Tile, TileGeometry, make_tile_geometry
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.mask import MASK_PLANES
 from payloads.quality.measure import measure_quality
+from payloads.quantiles import median
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.base.runtime.scratch import find_scratch_folder
 from rapid.base.text.plurals import pluralize
@@ -265,7 +266,7 @@ def collect_input_stars(
         for exposure_images in exposure_groups
         for aligned_image in exposure_images
     ]
-    return longest_table[np.argsort(-longest_table[:, 2], kind="stable")], float(np.median(fwhms_arcsec))
+    return longest_table[np.argsort(-longest_table[:, 2], kind="stable")], median(fwhms_arcsec)
 
 
 def measure_stars(
@@ -292,5 +293,5 @@ def measure_stars(
     ra, dec = geometry.to_sky(stars.x[good], stars.y[good])
     table = np.column_stack((ra, dec, measured.fluxes.flux[good]))
     table = table[np.argsort(-table[:, 2], kind="stable")]
-    fwhm = SIGMA_TO_FWHM * float(np.median(stars.sigma_px[stars.is_psf])) * geometry.scale_arcsec
+    fwhm = SIGMA_TO_FWHM * median(stars.sigma_px[stars.is_psf]) * geometry.scale_arcsec
     return table, fwhm if math.isfinite(fwhm) else None

@@ -13,6 +13,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.difference.kernels import convolve_separable
+from payloads.quantiles import median
 from rapid.base.runtime.numbers import clamp
 
 Kernel = list[tuple[NDArray[np.float32], NDArray[np.float32]]]
@@ -195,7 +196,7 @@ def fit_kernel(
         residuals = data - design @ coefficients
         chi2 = np.mean(weight * residuals**2, axis=1)
         residual = np.abs(residuals[:, core]).max(axis=1) / peak
-        is_inlier = chi2 <= CLIP_FACTOR * max(float(np.median(chi2[is_used])), 1.0)
+        is_inlier = chi2 <= CLIP_FACTOR * max(median(chi2[is_used]), 1.0)
         if iteration == N_ITERATIONS - 1 or (is_inlier == is_used).all() or np.count_nonzero(is_inlier) < min_stars:
             break
         is_used = is_inlier

@@ -41,6 +41,7 @@ from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.bands import find_band
 from payloads.quality.calibrate import FIELD_RADIUS_DEG
 from payloads.quality.photometry import MAG_PER_LN
+from payloads.quantiles import median
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import ConfigurationError, PayloadError, StoreError
 
@@ -254,7 +255,7 @@ class SubtractTemplate:
         metrics: dict[str, Metric] = {
             "template_n_tiles": len(templates),
             "template_n_exposures": len({exposure for template in templates for exposure in template.exposures}),
-            "template_fwhm_arcsec": float(np.median([template.fwhm_arcsec for template in templates])),
+            "template_fwhm_arcsec": median([template.fwhm_arcsec for template in templates]),
         }
         aligned_wcs, offset = _align_to_templates(detector_wcs, frame, templates, self.config.max_offset_arcsec)
         if aligned_wcs is None:

@@ -23,7 +23,7 @@ from payloads.difference.match import (
 from payloads.difference.planes import FILL_RADIUS_PX, BinnedPlanes
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.quality.stars import measure_moments
-from payloads.quantiles import robust_scatter
+from payloads.quantiles import median, robust_scatter
 
 MAX_BAD_WEIGHT = 0.1
 """A smoothed pixel is not searched for sources if bad pixels have more than this fraction of its weight."""
@@ -97,7 +97,7 @@ def measure_star_sigma(image: NDArray[np.float32], stars: StarList, guess_px: fl
     moments = measure_moments(
         image, None, x, y, half_size_px=half, guess_sigma_px=max(guess_px, 0.7), level=np.zeros(len(x))
     )
-    return float(np.median(moments.sigma_px)) if len(moments) else None
+    return median(moments.sigma_px) if len(moments) else None
 
 
 def subtract_template(
@@ -254,4 +254,4 @@ def _peak_fraction(
     """Return the median ratio of peak height to flux of the stars that were used to fit the kernel."""
     heights = np.array([interpolate_peak(matched, int(px), int(py))[2] for px, py in zip(x, y, strict=True)])
     flux = stars.flux[chosen]
-    return float(np.median(heights[flux > 0] / flux[flux > 0]))
+    return median(heights[flux > 0] / flux[flux > 0])

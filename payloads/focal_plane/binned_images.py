@@ -8,6 +8,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.measured import Metric, get_number
+from payloads.quantiles import median
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.definitions.camera.strips import N_STRIPS
 
@@ -177,7 +178,7 @@ def flux_scale(metrics: Mapping[int, Mapping[str, Metric]], *, exposure_time_s: 
             systems.add(detector_metrics.get("zero_point_system"))
     if not zero_points:
         return FluxScale("e⁻", dict.fromkeys(metrics, 1.0))
-    median_zero_point = float(np.median(list(zero_points.values())))
+    median_zero_point = median(list(zero_points.values()))
     is_absolute = systems == {"AB"} and exposure_time_s is not None and exposure_time_s > 0
     target_zero_point, seconds = (
         (NJY_ZERO_MAG, exposure_time_s) if is_absolute and exposure_time_s else (median_zero_point, 1.0)

@@ -14,7 +14,6 @@ from numpy.typing import NDArray
 from pydantic import Field
 
 from payloads import quantiles
-from payloads.gaussian import MAD_TO_SIGMA
 from rapid.base.runtime.lazy_modules import lazy_module
 from rapid.documents import FrozenModel
 
@@ -99,7 +98,7 @@ def choose_stretch(images: Iterable[NDArray[np.float32]], *, is_sky_image: bool)
     low, median, high = quantiles.percentiles(good, 2.0, 50.0, 99.5)
     if not is_sky_image:
         return Stretch(curve=Curve.LINEAR, low=low, high=max(high, low + max(abs(low) * 1e-6, 1e-6)))
-    noise = max(MAD_TO_SIGMA * quantiles.median(np.abs(good - median)), abs(median) * 1e-6, 1e-6)
+    noise = max(quantiles.robust_scatter(good, median), abs(median) * 1e-6, 1e-6)
     return Stretch(
         curve=Curve.ASINH,
         low=median - 2 * noise,

@@ -18,6 +18,7 @@ from pydantic import Field
 
 from payloads.focal_plane.sky_angles import altaz_axes, detector_axes, find_zenith_direction, rotate_ellipticity
 from payloads.measured import MeasuredDetector, Products
+from payloads.quantiles import median
 from rapid.definitions.camera.geometry import detector_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.documents import FrozenModel
@@ -126,7 +127,7 @@ def _make_grid_whiskers(
             in_cell = (rows == row) & (columns == column)
             n = int(np.count_nonzero(in_cell))
             if n >= MIN_STARS:
-                medians = [float(np.median(stars[key][in_cell])) for key in ("fwhm_arcsec", "e1", "e2")]
+                medians = [median(stars[key][in_cell]) for key in ("fwhm_arcsec", "e1", "e2")]
                 x, y = (
                     (index + 0.5) / cells_per_side * size
                     for index, size in ((column, detector.width), (row, detector.height))

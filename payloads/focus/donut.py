@@ -172,7 +172,7 @@ def measure_donuts(
     donuts = _reject_outliers(donuts)
 
     if donuts and not sensor_mm:
-        measured_mm = float(np.median([donut.defocus_um for donut in donuts])) / 1000.0
+        measured_mm = quantiles.median([donut.defocus_um for donut in donuts]) / 1000.0
         commanded_mm = find_camera_defocus_mm(info, camera, measured_mm=measured_mm)
     return Donuts(tuple(donuts), sky, 1000.0 * commanded_mm or None)
 
@@ -232,7 +232,7 @@ def _reject_outliers(donuts: list[Donut]) -> list[Donut]:
     if len(donuts) < 4:
         return donuts
     diameters = np.array([donut.diameter_px for donut in donuts])
-    median = float(np.median(diameters))
+    median = quantiles.median(diameters)
     return [donut for donut, d in zip(donuts, diameters, strict=True) if abs(d - median) < 0.15 * median]
 
 
@@ -261,13 +261,13 @@ def donut_metrics(measured: Donuts) -> dict[str, Metric]:
     diameters = np.array([donut.diameter_px for donut in donuts])
     inner = [2.0 * d.annulus.inner_radius_px for d in donuts if d.annulus.inner_radius_px is not None]
     sign = -1.0 if measured.commanded_um is not None and measured.commanded_um < 0 else 1.0
-    defocus_um = sign * float(np.median([donut.defocus_um for donut in donuts]))
+    defocus_um = sign * quantiles.median([donut.defocus_um for donut in donuts])
     metrics |= {
-        "donut_diameter_px": float(np.median(diameters)),
+        "donut_diameter_px": quantiles.median(diameters),
         "donut_diameter_scatter_px": robust_scatter(diameters),
-        "donut_inner_diameter_px": float(np.median(inner)) if inner else None,
-        "donut_e1": float(np.median([donut.annulus.e1 for donut in donuts])),
-        "donut_e2": float(np.median([donut.annulus.e2 for donut in donuts])),
+        "donut_inner_diameter_px": quantiles.median(inner) if inner else None,
+        "donut_e1": quantiles.median([donut.annulus.e1 for donut in donuts]),
+        "donut_e2": quantiles.median([donut.annulus.e2 for donut in donuts]),
         "donut_flux_e": max(donut.flux_e for donut in donuts),
         "defocus_um": defocus_um,
         "defocus_residual_um": None if measured.commanded_um is None else defocus_um - measured.commanded_um,

@@ -36,6 +36,7 @@ from payloads.focus.optics import z4_um_per_mm, zernikes_to_fwhm
 from payloads.focus.stamps import DonutFile, FittedDonut, FittedPair, from_fits
 from payloads.focus.wavefront import fit_wavefront, warm_up_fit
 from payloads.focus.wavefront_payload import mean_wavefront
+from payloads.quantiles import median
 from rapid.base.runtime.line_process import serve_lines
 from rapid.base.text.plurals import pluralize
 from rapid.errors import PayloadError
@@ -120,8 +121,8 @@ def average_site(name: str, pairs: list[FittedPair]) -> SiteWavefront:
         n_pairs=len(pairs),
         zernikes_um=zernikes.tolist(),
         errors_um=add_model_errors(errors, is_pair=True).tolist(),
-        chi2_per_dof=float(np.median([pair.fit.chi2_per_dof for pair in pairs])),
-        blur_arcsec=float(np.median([fwhm for pair in pairs for fwhm in pair.fit.fwhm_arcsec])),
+        chi2_per_dof=median([pair.fit.chi2_per_dof for pair in pairs]),
+        blur_arcsec=median([fwhm for pair in pairs for fwhm in pair.fit.fwhm_arcsec]),
         aberration_fwhm_arcsec=zernikes_to_fwhm(NOLL_INDICES, zernikes),
     )
 

@@ -13,10 +13,9 @@ from payloads.focus.joint_documents import NOLL_INDICES, STAMPS_PRODUCT
 from payloads.focus.model_errors import add_model_errors
 from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
 from payloads.focus.wavefront import DonutStamp, WavefrontFit, bin_stamp, fit_wavefront, warm_up_fit
-from payloads.gaussian import MAD_TO_SIGMA
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.bands import find_band
-from payloads.quantiles import median
+from payloads.quantiles import median, robust_scatter
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle, rotate_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import PayloadError
@@ -66,7 +65,7 @@ def cut_donut(
         (grid_x - (donut.x - x0)) ** 2 + (grid_y - (donut.y - y0)) ** 2 > (0.65 * donut.diameter_px) ** 2
     ]
     level = median(background)
-    scatter = MAD_TO_SIGMA * median(np.abs(background - level))
+    scatter = robust_scatter(background, level)
     rotated = rotate_to_focal_plane(cutout - level, detector).T
     x_mm, y_mm = detector_to_focal_plane(detector, donut.x, donut.y)
     x_deg, y_deg = focal_plane_to_field_angle(camera, x_mm, y_mm)
@@ -194,5 +193,5 @@ def wavefront_metrics(fits: list[WavefrontFit]) -> dict[str, Metric]:
         [fit.fwhm_arcsec[0] for fit in fits],
         [fit.chi2_per_dof for fit in fits],
     )
-    metrics |= {key: float(np.median(column)) if column else None for key, column in zip(keys, columns, strict=True)}
+    metrics |= {key: median(column) if column else None for key, column in zip(keys, columns, strict=True)}
     return metrics

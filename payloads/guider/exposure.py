@@ -10,6 +10,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads import quantiles
 from payloads.gaussian import MAD_TO_SIGMA
 from payloads.measured import Metric
 from payloads.quantiles import robust_scatter
@@ -99,7 +100,7 @@ def fit_trend(time_s: NDArray[np.float64], values: NDArray[np.float64]) -> Trend
     for _ in range(N_ITERATIONS):
         slope, start = np.polyfit(t[is_used], v[is_used], 1)
         residuals = v - (start + slope * t)
-        scatter = MAD_TO_SIGMA * float(np.median(np.abs(residuals[is_used])))
+        scatter = MAD_TO_SIGMA * quantiles.median(np.abs(residuals[is_used]))
         is_inlier = np.abs(residuals) <= max(CLIP_SIGMA * scatter, 1e-12)
         if np.count_nonzero(is_inlier) < MIN_POINTS or np.ptp(t[is_inlier]) == 0 or (is_inlier == is_used).all():
             break

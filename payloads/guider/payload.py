@@ -12,6 +12,7 @@ from payloads.guider.kernels import StarPosition, find_star, fit_line, measure_s
 from payloads.guider.movie import cut_out_star, make_movie
 from payloads.guider.view import StampView
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
+from payloads.quantiles import median
 from payloads.raw.guider import Stamp, read_stamps
 from rapid.definitions.exposure.fits_header import scan
 from rapid.errors import PayloadError
@@ -161,10 +162,10 @@ def trend_metrics(
     y = np.array([star.y_px for star in detected_stars]) * pixel_arcsec
     flux = np.array([star.flux_adu for star in detected_stars])
     fwhm = SIGMA_TO_FWHM * pixel_arcsec * np.array([star.sigma_px for star in detected_stars])
-    snr = float(np.median([star.snr for star in detected_stars]))
-    metrics["guider_fwhm_arcsec_median"] = float(np.median(fwhm))
-    metrics["guider_ellipticity_median"] = float(np.median([star.ellipticity for star in detected_stars]))
-    metrics["guider_flux_median_adu"] = float(np.median(flux))
+    snr = median([star.snr for star in detected_stars])
+    metrics["guider_fwhm_arcsec_median"] = median(fwhm)
+    metrics["guider_ellipticity_median"] = median([star.ellipticity for star in detected_stars])
+    metrics["guider_flux_median_adu"] = median(flux)
     metrics["guider_snr_median"] = snr if np.isfinite(snr) else None
     if len(detected_stars) < MIN_STAMPS_FOR_TREND:
         return metrics

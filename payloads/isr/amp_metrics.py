@@ -133,7 +133,7 @@ def _mask_dead_amps(
         return np.zeros(len(layout.names), dtype=np.bool_)
     gains = inputs.gain * inputs.electrons_per_unit
     valid_noises = read_noises[np.isfinite(read_noises)]
-    typical_noise = quantiles.median(valid_noises) if len(valid_noises) else np.nan
+    typical_noise = quantiles.median(valid_noises)
     if not typical_noise >= quantiles.median(gains):
         typical_noise = np.nan  # Below 1 ADU, a dead amp's lack of noise cannot be detected.
     levels = medians * inputs.electrons_per_unit if inputs.is_level_known else np.full_like(medians, np.nan)

@@ -12,6 +12,7 @@ from payloads.lsst_pipeline.quanta import RepositoryPipeline
 from payloads.lsst_pipeline.summary_stats import quality_metrics
 from payloads.mask import MASK_PLANES
 from payloads.plugin import Frame, PayloadConfig
+from payloads.quantiles import median
 from rapid.errors import PayloadError
 
 
@@ -139,7 +140,7 @@ class ButlerPipeline:
 
 def _add_image_quality(frame: Frame, dataset: Any, *, n_snaps: int) -> None:
     if hasattr(dataset, "maskedImage") and (stats := dataset.info.getSummaryStats()) is not None:
-        gain = 1.0 if _is_in_electrons(dataset) else float(np.median([amp.gain for amp in frame.detector.amps]))
+        gain = 1.0 if _is_in_electrons(dataset) else median([amp.gain for amp in frame.detector.amps])
         frame.metrics |= quality_metrics(stats, frame, gain=gain, n_snaps=n_snaps)
 
 

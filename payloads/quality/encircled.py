@@ -17,7 +17,7 @@ from payloads.plugin import Frame, PayloadConfig
 from payloads.quality.measure import QualitySettings, measure_quality
 from payloads.quality.sky import SkyWorkspace
 from payloads.quality.stars import STAR_REJECT_PLANES
-from payloads.quantiles import robust_scatter
+from payloads.quantiles import median, robust_scatter
 
 ENCIRCLED_FRACTIONS = (0.5, 0.8, 0.95)
 """Fractions of the light whose radii are reported: core, shoulders, wings."""
@@ -147,7 +147,7 @@ class EncircledEnergy:
         has_enough = len(growth_curves) >= self.config.min_stars
         metrics = frame.metrics
         for fraction, values in radii.items():
-            metrics[f"ee{round(100 * fraction)}_radius_arcsec"] = float(np.median(values)) if has_enough else None
+            metrics[f"ee{round(100 * fraction)}_radius_arcsec"] = median(values) if has_enough else None
         metrics["ee80_radius_scatter_arcsec"] = robust_scatter(radii[0.8]) if has_enough else None
         metrics["n_ee_stars"] = len(growth_curves)
         metrics["ee_note"] = None if has_enough else f"too few stars ({len(growth_curves)})"
@@ -166,7 +166,7 @@ class EncircledEnergy:
             if amp_stars:
                 amp_metrics = frame.amps.setdefault(amp.name, {})
                 amp_metrics["n_ee_stars"] = len(amp_stars)
-                amp_metrics["ee80_radius_arcsec"] = float(np.median(radii[0.8][amp_stars]))
+                amp_metrics["ee80_radius_arcsec"] = median(radii[0.8][amp_stars])
 
     def _measure_growth_curves(
         self, frame: Frame, image: NDArray[np.float32], scale_arcsec: float

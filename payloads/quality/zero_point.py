@@ -15,7 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 from pydantic import Field
 
-from payloads.gaussian import MAD_TO_SIGMA
+from payloads.quantiles import median, robust_scatter
 from rapid.base.text.validation_errors import read_model
 from rapid.definitions.exposure.ids import day_obs_to_date
 from rapid.definitions.exposure.site_fields import ONE_OR_MANY, BandName, CameraName, Day
@@ -108,12 +108,12 @@ def fit_zero_point(
     error = np.hypot(error_mag[good], MIN_SCATTER_MAG)
     if len(difference) < MIN_STARS:
         return None
-    centre = float(np.median(difference))
+    centre = median(difference)
     keep = np.ones(len(difference), dtype=bool)
     for _ in range(5):
         # Clip at each star's formal error or at the scatter of all stars, whichever is larger.
-        robust_scatter = MAD_TO_SIGMA * float(np.median(np.abs(difference[keep] - centre)))
-        is_within_limits = np.abs(difference - centre) <= CLIP_SIGMA * np.maximum(error, robust_scatter)
+        spread = robust_scatter(difference[keep], centre)
+        is_within_limits = np.abs(difference - centre) <= CLIP_SIGMA * np.maximum(error, spread)
         if np.count_nonzero(is_within_limits) < MIN_STARS:
             return None
         weight = 1.0 / error[is_within_limits] ** 2

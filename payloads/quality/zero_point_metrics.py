@@ -2,12 +2,11 @@
 
 import math
 
-import numpy as np
-
 from payloads.plugin import Frame, Metric
 from payloads.quality.measure import QualityResult
 from payloads.quality.photometry import MAG_PER_LN
 from payloads.quality.zero_point import BandValues, ZeroPoint, compute_transparency, magnitude_limit
+from payloads.quantiles import median
 
 
 def make_zero_point_metrics(
@@ -43,7 +42,7 @@ def make_zero_point_metrics(
         )
     noise = quality.sky.noise
     if zero_point is not None and noise:
-        sigma = float(np.median(quality.stars.sigma_px[quality.stars.is_psf]))
+        sigma = median(quality.stars.sigma_px[quality.stars.is_psf])
         limiting_mag = magnitude_limit(
             zero_point, sky_noise_e=noise * gain, n_effective_px=4.0 * math.pi * sigma**2, exposure_time_s=time_s
         )

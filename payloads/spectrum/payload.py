@@ -14,6 +14,7 @@ from payloads.plugin import Frame, PayloadConfig
 from payloads.quality.metrics import sky_metrics
 from payloads.quality.saturation import CLIPPED_LEVEL, flag_saturation
 from payloads.quality.sky import measure_sky
+from payloads.quantiles import median
 from payloads.spectrum.kernels import assign_wavelengths, cut_along_trace, extract_spectrum, find_zero_order
 from payloads.spectrum.quality import (
     TRACE_TO_STAR_WIDTH,
@@ -111,13 +112,11 @@ class SpectrumQuickLook:
         frame.metrics.update(
             {
                 f"spectrum_flux_max_{unit}": float(spectrum.flux[good].max()) if good.any() else None,
-                "spectrum_snr_median": float(np.median(spectrum.flux[good] / spectrum.noise[good]))
-                if good.any()
-                else None,
-                "spectrum_trace_px": float(np.median(trace.centre_px)),
+                "spectrum_snr_median": median(spectrum.flux[good] / spectrum.noise[good]) if good.any() else None,
+                "spectrum_trace_px": median(trace.centre_px),
                 "spectrum_tilt": trace.tilt,
                 "spectrum_fwhm_px": trace.fwhm_px,
-                f"spectrum_background_{unit}": float(np.median(spectrum.background)),
+                f"spectrum_background_{unit}": median(spectrum.background),
             }
         )
         frame.tables["spectrum"] = {

@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA, SIGMA_TO_FWHM
+from payloads.quantiles import median
 from payloads.spectrum.kernels import cut_along_trace, extract_spectrum
 from payloads.spectrum.trace import Array, Trace
 
@@ -71,7 +72,7 @@ def measure_first_order(image: NDArray[np.float32], trace: Trace) -> FirstOrder:
         widths_px=widths_px,
         continuum=continuum,
         # The median and the error of the background together double the error of a mean.
-        continuum_error=2.0 * float(np.median(spectrum.noise[trace.rows])) / math.sqrt(n_rows),
+        continuum_error=2.0 * median(spectrum.noise[trace.rows]) / math.sqrt(n_rows),
         star_fwhm_px=float(np.quantile(widths, BEST_FOCUS_QUANTILE)) / TRACE_TO_STAR_WIDTH,
         kurtosis=kurtosis,
     )
@@ -97,7 +98,7 @@ def _measure_moments(profile: Array, fwhm_px: float) -> tuple[float, float]:
 def measure_pixel_noise(image: NDArray[np.float32]) -> float:
     """Return the noise from the differences of rows, which the wings of bright traces do not raise."""
     differences = image[:-1:16] - image[1::16]
-    return MAD_TO_SIGMA * float(np.median(np.abs(differences))) / math.sqrt(2.0)
+    return MAD_TO_SIGMA * median(np.abs(differences)) / math.sqrt(2.0)
 
 
 def measure_star_ellipticity(cutout: Array, is_saturated: NDArray[np.bool_], row: float) -> float | None:

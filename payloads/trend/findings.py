@@ -7,6 +7,7 @@ from typing import Any
 
 import numpy as np
 
+from payloads.quantiles import median
 from payloads.trend.decompose import Decomposition
 
 SAME_TIME_DAYS = 2.0
@@ -155,7 +156,6 @@ def merge_cluster(
     """Return one finding for a whole cluster, with the median date and size."""
     best = max(cluster, key=lambda finding: finding.significance)
     medians: dict[str, Any] = {
-        name: float(np.median([getattr(finding, name) for finding in cluster]))
-        for name in ("onset", "size", "before", "base")
+        name: median([getattr(finding, name) for finding in cluster]) for name in ("onset", "size", "before", "base")
     }
     return replace(best, scope=scope, detector=detector, channel=None, n_channels=n_channels, **medians)

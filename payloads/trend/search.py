@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
+from payloads.quantiles import median
 from payloads.trend.change_points import (
     MIN_BASELINE_VALUES,
     MIN_VALUES_FOR_LARGE_STEP,
@@ -166,7 +167,7 @@ class _LevelSearch:
     ) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
         """Return the noise of each series with and without its wander; infinite if unknown."""
         valid_sigmas = sigma[np.isfinite(sigma) & (sigma > 0.0)]
-        pooled_sigma = float(np.median(valid_sigmas)) if len(valid_sigmas) else 0.0
+        pooled_sigma = median(valid_sigmas) if len(valid_sigmas) else 0.0
         n = len(self.level.values)
         floor_fraction = 1.0 if n < MIN_VALUES_FOR_SERIES_NOISE else MIN_FRACTION_OF_MEDIAN_NOISE
         floor = max(floor_fraction * pooled_sigma, 0.3 if self.scale is Scale.COUNT else 0.0)
@@ -174,7 +175,7 @@ class _LevelSearch:
         rounding_noise = 1e-9 * np.maximum(np.abs(self.level.base), 1.0) if self.scale is not Scale.RATIO else 1e-9
         sigma = np.where(np.isfinite(sigma), np.maximum(np.maximum(sigma, floor), rounding_noise), np.inf)
         valid_wanders = wander[np.isfinite(wander)]
-        pooled_wander = float(np.median(valid_wanders)) if len(valid_wanders) >= 8 else 1.0
+        pooled_wander = median(valid_wanders) if len(valid_wanders) >= 8 else 1.0
         common_wander = max(pooled_wander, DEFAULT_WANDER) if n < MIN_VALUES_FOR_SERIES_NOISE else pooled_wander
         factor = np.fmax(np.fmax(1.0, common_wander), SERIES_WANDER_WEIGHT * wander)
         return sigma * factor, sigma

@@ -118,7 +118,7 @@ class _Cells:
 
 def _find_median(values: Array) -> float:
     measured = values[np.isfinite(values)]
-    return median(measured) if len(measured) else math.nan
+    return median(measured)
 
 
 def _average_cells(shapes: FieldShapes) -> _Cells | None:
@@ -414,7 +414,7 @@ def _summarise_best_fit(
     weight = 1.0 / problem.cells.errors**2
     mean_error = 1.0 / np.sqrt(np.nansum(np.where(problem.is_measured, weight, 0.0), axis=0).clip(1e-9))
     roundness = np.sqrt(np.maximum(1.0 - (problem.cells.values[:, 1:3] ** 2).sum(axis=1), 0.05))
-    total = math.sqrt(float(np.median(problem.cells.width2 * roundness)))
+    total = math.sqrt(median(problem.cells.width2 * roundness))
     return FwhmContributions(
         total_arcsec=total,
         atmosphere=contributions[0],

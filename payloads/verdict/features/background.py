@@ -76,7 +76,7 @@ def _fit_gradient(rows: Sequence[DetectorLike], camera: Camera) -> Estimate | No
     levels = levels[is_valid]
     design_matrix = np.column_stack((np.ones_like(x), x, y, x * x + y * y))
     solution, _, rank, _ = np.linalg.lstsq(design_matrix, levels, rcond=None)
-    if rank < 4 or (median := float(np.median(levels))) <= 0:
+    if rank < 4 or (median := quantiles.median(levels)) <= 0:
         return None
     change = 2 * float(np.hypot(x, y).max()) * math.hypot(solution[1], solution[2])
     error = 2 * float((levels - design_matrix @ solution).std()) / math.sqrt(len(levels))

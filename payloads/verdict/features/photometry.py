@@ -11,6 +11,7 @@ from typing import Any
 
 import numpy as np
 
+from payloads.quantiles import median
 from payloads.verdict.features.areas import MIN_VIGNETTED_FLUX
 from payloads.verdict.features.faded_stars import find_faded_stars
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, finite_median, read_column
@@ -96,7 +97,7 @@ def measure_against_catalogue(rows: Sequence[DetectorLike]) -> FluxMeasurement:
         error = max(error, (finite_median(read_column(rows, "zero_point_error_mag")) or 0.0) / math.sqrt(len(dimming)))
         photometry = Photometry(
             system=CATALOGUE_SYSTEM,
-            dimming_mag=_rounded_estimate(float(np.median(dimming)), error),
+            dimming_mag=_rounded_estimate(median(dimming), error),
             range_mag=_measure_extinction_range(rows),
         )
     notes = [str(note) for row in rows if (note := row.metrics.get("calibration_note"))]
@@ -169,7 +170,7 @@ def has_same_fluxes(
 ) -> bool:
     """Return whether an exposure shows the stars of another one, each as bright as it was."""
     dimming = StarComparison(rows, info, other, camera).dimming_mag
-    return len(dimming) >= MIN_STARS_TO_RECOGNISE and float(np.median(np.abs(dimming))) < SAME_FLUX_MAG
+    return len(dimming) >= MIN_STARS_TO_RECOGNISE and median(np.abs(dimming)) < SAME_FLUX_MAG
 
 
 def _has_other_vignetting(comparison: StarComparison, setup: ExposureSetup) -> bool:
