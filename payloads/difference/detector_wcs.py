@@ -67,7 +67,7 @@ class DetectorWcs:
     def to_plane(self, x_px: ArrayLike, y_px: ArrayLike) -> NDArray[np.float64]:
         """Return tangent-plane coordinates of pixels, shape (n, 2), arcsec."""
         angles = field_angles(self.camera, self.detector, x_px, y_px, self.distortion)
-        return np.asarray(angles @ self.matrix.T + self.offset_arcsec)
+        return angles @ self.matrix.T + self.offset_arcsec
 
     def to_sky(self, x_px: ArrayLike, y_px: ArrayLike) -> tuple[NDArray[np.float64], NDArray[np.float64]]:
         """Return right ascension and declination of pixels [deg], arrays of shape (n,)."""

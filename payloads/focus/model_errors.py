@@ -25,4 +25,4 @@ def add_model_errors(errors_um: NDArray[np.float64], *, is_pair: bool) -> NDArra
     [0.011, 0.012, 0.012]
     """
     model_errors_um = np.array([SINGLE_SIDE_ERRORS_UM.get(j, DEFAULT_ERROR_UM) for j in NOLL_INDICES])
-    return np.asarray(np.hypot(errors_um, model_errors_um * (PAIR_ERROR_FRACTION if is_pair else 1.0)))
+    return np.hypot(errors_um, model_errors_um * (PAIR_ERROR_FRACTION if is_pair else 1.0))

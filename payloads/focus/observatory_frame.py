@@ -54,4 +54,4 @@ def rotate_to_optical_axes(
     array([1., 0.])
     """
     rotation = zernike.rotation_matrix(max(noll), -math.radians(rotator_deg))
-    return np.asarray(zernikes @ rotation[np.ix_(noll, noll)])
+    return zernikes @ rotation[np.ix_(noll, noll)]

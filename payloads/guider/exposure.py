@@ -55,7 +55,7 @@ class GuideStar:
         """The loss of flux relative to the median stamp [mag]."""
         flux = np.where(self.flux_adu > 0, self.flux_adu, np.nan)
         median = np.nanmedian(flux) if np.isfinite(flux).any() else np.nan
-        return np.asarray(-2.5 * np.log10(flux / median))
+        return -2.5 * np.log10(flux / median)
 
 
 @dataclass(frozen=True)

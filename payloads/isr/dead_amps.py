@@ -37,5 +37,5 @@ def find_dead_amps(noise_e: NDArray[Any], level_e: NDArray[Any], *, usual_noise_
     [False, True, True]
     """
     with np.errstate(invalid="ignore"):
-        dead = np.asarray(noise_e < DEAD_NOISE_FRACTION * usual_noise_e)
-        return np.asarray(dead | (is_illuminated(level_e) & (level_e < DEAD_LEVEL_E)))
+        dead = noise_e < DEAD_NOISE_FRACTION * usual_noise_e
+        return dead | (is_illuminated(level_e) & (level_e < DEAD_LEVEL_E))

@@ -43,4 +43,4 @@ def running_mean(values: NDArray[np.float64], half_width: int) -> NDArray[np.flo
     padded = np.pad(values, [(0, 0)] * (values.ndim - 1) + [(half_width + 1, half_width)], mode="edge")
     total = np.cumsum(padded, axis=-1)
     n = 2 * half_width + 1
-    return np.asarray((total[..., n:] - total[..., :-n]) / n)
+    return (total[..., n:] - total[..., :-n]) / n

@@ -197,7 +197,7 @@ def _dilate(columns: NDArray[np.bool_], n: int) -> NDArray[np.bool_]:
 
 def column_medians(pixels: FloatArray) -> FloatArray:
     """Return the median of every column of an array of shape (..., n_rows, width)."""
-    return np.asarray(np.median(pixels, axis=-2))
+    return np.median(pixels, axis=-2)
 
 
 def parallel_levels(
@@ -235,7 +235,7 @@ def parallel_levels(
     bleed_threshold = (SATURATED_OVERSCAN_FRACTION * saturation)[:, None, None]
     with np.errstate(invalid="ignore"):
         highest = np.fmax.reduce(rows, axis=1)
-        saturated = np.asarray((highest >= bleed_threshold[:, 0]) | (last_rows >= bleed_threshold).any(axis=1))
+        saturated = (highest >= bleed_threshold[:, 0]) | (last_rows >= bleed_threshold).any(axis=1)
         is_bad_column = _dilate(saturated, GROW_SATURATED_PX)
         is_not_finite = ~np.isfinite(rows).all(axis=1)
         is_bad_column |= is_not_finite

@@ -87,7 +87,7 @@ def is_isolated(positions: Array, *, width: float) -> NDArray[np.bool_]:
 
 def squared_distances(positions: Array, other_positions: Array) -> Array:
     """Return the squared distances, of shape (n, m), between positions of shapes (n, 2) and (m, 2)."""
-    return np.asarray((positions[:, :1] - other_positions[:, 0]) ** 2 + (positions[:, 1:] - other_positions[:, 1]) ** 2)
+    return (positions[:, :1] - other_positions[:, 0]) ** 2 + (positions[:, 1:] - other_positions[:, 1]) ** 2
 
 
 def count_expected_stars(

@@ -85,7 +85,7 @@ def _find_pattern(
     half = len(cells) // 2
     offsets, distances, directions, x, y = _make_grid(half)
     radii = np.arange(half + 1)
-    polar = np.asarray(cv2.remap(cells, x[:, :: half // 6], y[:, :: half // 6], cv2.INTER_LINEAR))
+    polar = cv2.remap(cells, x[:, :: half // 6], y[:, :: half // 6], cv2.INTER_LINEAR)
     core_radius = min(2.0 * np.interp(0.5, np.minimum.accumulate(polar.min(axis=1))[::-1], radii[::-1]), half - 1)
     round_light = medians(polar)
     # Light that fills a square of three times the star's width is neither a tail nor an image of the star.
@@ -97,7 +97,7 @@ def _find_pattern(
     is_displaced = cv2.dilate(is_image, cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (5, 5))) > 0
     # A tail ends where its sum above the level is largest. The limit keeps a distant image from making a tail.
     level = max(TAIL_SIGMA * noise, MIN_TAIL_LEVEL)
-    rays = np.asarray(cv2.remap(excess.astype(np.float32), x, y, cv2.INTER_LINEAR))
+    rays = cv2.remap(excess.astype(np.float32), x, y, cv2.INTER_LINEAR)
     sums = np.cumsum((np.minimum(rays, 3.0 * level) - level) * (radii > core_radius)[:, None], axis=0)
     if tails is not None:
         sums *= (np.abs((directions.conj() * tails[:, None]).real) > math.cos(MAX_BEND_RAD)).any(axis=0)

@@ -187,7 +187,7 @@ class _Tracer:
             if peak <= max(MIN_PEAK_SIGMA * window.noise, MIN_CONTRAST * window.level):
                 return None
             is_bright = window.pixels > max(ISOPHOTE_FRACTION * peak, MIN_LEVEL_SIGMA * window.noise)
-            labels = np.asarray(cv2.connectedComponents(is_bright.view(np.uint8))[1])
+            labels = cv2.connectedComponents(is_bright.view(np.uint8))[1]
             is_inside = labels == labels[search_region][peak_y, peak_x]
             touches_border = [bool(border.any()) for border in _borders(is_inside)]
             footprint = _measure_footprint(window, is_inside, is_truncated=any(touches_border))

@@ -186,7 +186,7 @@ class StarEvidence:
     def _mark_distinct(self, measured: Stars) -> NDArray[np.bool_]:
         """Return which sources are compact, and stand out from the structure of a flat field."""
         is_compact = _measure_axis_ratio(measured) <= SINGLE_STAR_MAX_AXIS_RATIO
-        return np.asarray(is_compact & (measured.peak > MIN_CONTRAST * measured.background))
+        return is_compact & (measured.peak > MIN_CONTRAST * measured.background)
 
     def _may_be_stars(self, locus: Stars, measured: Stars) -> bool:
         """Return whether several sources of one shape have the profile of stars, and are no chance group of hits."""
@@ -318,9 +318,9 @@ def _measure_skirt(stamp: NDArray[np.float32]) -> float:
 
 
 def _measure_axis_ratio(sources: Stars | Sources) -> NDArray[np.float64]:
-    return np.asarray((sources.major_px / sources.sigma_px) ** 2)
+    return (sources.major_px / sources.sigma_px) ** 2
 
 
 def _measure_width(stars: Stars) -> NDArray[np.float64]:
     """Return the FWHM along the shorter axis [px]."""
-    return np.asarray(SIGMA_TO_FWHM * stars.sigma_px**2 / stars.major_px)
+    return SIGMA_TO_FWHM * stars.sigma_px**2 / stars.major_px

@@ -153,7 +153,7 @@ class StarSearch:
         """Leave out sources with a saturated pixel near their centre. In the Milky Way they would use up all candidates."""
         if self.mask is None or len(indices) <= n_max:
             return indices
-        return np.asarray(indices[~is_saturated(self.mask, self.sources.x[indices], self.sources.y[indices])])
+        return indices[~is_saturated(self.mask, self.sources.x[indices], self.sources.y[indices])]
 
     def _measure_moments(
         self, x: NDArray[np.float64], y: NDArray[np.float64], half_size_px: int, sigma_px: float

@@ -266,7 +266,7 @@ def measure_moments(
 def estimate_snr(stars: Stars, pixel_noise: float) -> NDArray[np.float64]:
     """Return the signal-to-noise ratio of Gaussians with the stars' peaks and sizes against the noise of the sky."""
     height = np.maximum(stars.peak - pixel_noise, 0.0)  # the brightest pixel is raised by noise
-    return np.asarray(math.sqrt(math.pi) * stars.sigma_px * height / max(pixel_noise, 1e-30))
+    return math.sqrt(math.pi) * stars.sigma_px * height / max(pixel_noise, 1e-30)
 
 
 def _find_locus(

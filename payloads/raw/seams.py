@@ -51,7 +51,7 @@ def _copy_columns(counts: NDArray[Any], columns: NDArray[np.intp]) -> NDArray[An
     if abs(counts.strides[0]) < abs(counts.strides[1]):  # a transposed image
         return np.ascontiguousarray(counts.T[columns], dtype)
     sampled = counts.take(columns, axis=1) if counts.flags.c_contiguous else counts[:, columns]
-    return np.asarray(cv2.transpose(np.ascontiguousarray(sampled, dtype)))
+    return cv2.transpose(np.ascontiguousarray(sampled, dtype))
 
 
 def find_seam(counts: NDArray[Any], *, binning: int = 1, min_ratio: float = MIN_SEAM_RATIO) -> int | None:

@@ -68,7 +68,7 @@ class Effects:
 def radii(half_side_px: float) -> NDArray[np.floating]:
     """Return the distance of each pixel of a square from its central pixel."""
     offsets = np.arange(-math.ceil(half_side_px), math.ceil(half_side_px) + 1)
-    return np.asarray(np.hypot(offsets[:, None], offsets))
+    return np.hypot(offsets[:, None], offsets)
 
 
 def remaining_fraction(effects: Effects, scene: Scene, fwhm_px: float) -> float:
@@ -96,7 +96,7 @@ def _spread_sources(scene: Scene, kernel: Kernel, rng: np.random.Generator) -> t
     def transfer(weights: Kernel) -> NDArray[np.complex64]:
         padded = np.zeros(shape, dtype=np.float32)
         padded[: len(weights), : len(weights)] = weights
-        return np.asarray(fft.rfft2(np.roll(padded, (-half, -half), axis=(0, 1))))
+        return fft.rfft2(np.roll(padded, (-half, -half), axis=(0, 1)))
 
     sources, response = fft.rfft2(scene.sources, shape), transfer(kernel)
     white = math.sqrt(scene.variance) * scene.footprints * rng.standard_normal((height, width), dtype=np.float32)

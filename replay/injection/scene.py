@@ -62,7 +62,7 @@ class Scene:
 
 def moffat(radius_px: NDArray[np.floating], fwhm_px: float) -> NDArray[np.floating]:
     """Return the profile of a star with a peak of 1."""
-    return np.asarray((1.0 + (radius_px / (ALPHA_PER_FWHM * fwhm_px)) ** 2) ** -MOFFAT_BETA)
+    return (1.0 + (radius_px / (ALPHA_PER_FWHM * fwhm_px)) ** 2) ** -MOFFAT_BETA
 
 
 def separate(pixels: DetectorPixels, bias: DetectorPixels | None = None) -> Scene:
@@ -146,7 +146,7 @@ def _find_footprints(signal: Image, fwhm_px: float) -> NDArray[np.bool_]:
     smoothed = cv2.GaussianBlur(signal, (0, 0), 0.5 * fwhm_px)
     is_source = smoothed > 3.0 * median_abs_deviation(smoothed[::3, ::3], axis=None, scale="normal")
     disc = cv2.getStructuringElement(cv2.MORPH_ELLIPSE, (2 * math.ceil(1.5 * fwhm_px) + 1,) * 2)
-    return np.asarray(cv2.dilate(is_source.astype(np.uint8), disc) > 0)
+    return cv2.dilate(is_source.astype(np.uint8), disc) > 0
 
 
 def _saturation_factors(is_saturated: NDArray[np.bool_], fwhm_px: float) -> Image:

@@ -37,7 +37,7 @@ CLUSTER_DENSITY_RATIO = 30.0
 
 def draw_magnitudes(rng: np.random.Generator, n: int, limits: tuple[float, float], *, slope: float) -> Array:
     """Return magnitudes between two limits whose counts follow dlog(N)/dm = ``slope``."""
-    return np.asarray(np.log10(rng.uniform(10 ** (slope * limits[0]), 10 ** (slope * limits[1]), n)) / slope)
+    return np.log10(rng.uniform(10 ** (slope * limits[0]), 10 ** (slope * limits[1]), n)) / slope
 
 
 def _deproject_disc(x: Array, y: Array, angle: float, axis_ratio: float) -> tuple[Array, Array]:
@@ -92,7 +92,7 @@ def _convolve(image: Array, kernel: NDArray[np.float32]) -> Array:
     height, width = np.add(image.shape, kernel.shape) - 1
     padded = [fft.next_fast_len(side, real=True) for side in (height, width)]
     product = fft.rfft2(image, padded) * fft.rfft2(kernel, padded)
-    return np.asarray(fft.irfft2(product, padded)[:height, :width])
+    return fft.irfft2(product, padded)[:height, :width]
 
 
 def add_aureoles(image: NDArray[np.float32], x: Array, y: Array, flux_e: Array, *, pixel_scale_arcsec: float) -> None:
@@ -116,7 +116,7 @@ def _nebula(x: Array, y: Array, rng: np.random.Generator) -> Array:
     for wavenumber in np.geomspace(2.0, 40.0, 16):
         angle, phase = rng.uniform(0, 2 * math.pi, 2)
         structure += np.sin(wavenumber * (x * math.cos(angle) + y * math.sin(angle)) + phase) / wavenumber**0.6
-    return np.asarray(np.exp(0.6 * structure - (x * x + y * y)))
+    return np.exp(0.6 * structure - (x * x + y * y))
 
 
 def _spiral_galaxy(x: Array, y: Array, rng: np.random.Generator) -> Array:
@@ -129,7 +129,7 @@ def _spiral_galaxy(x: Array, y: Array, rng: np.random.Generator) -> Array:
 
 def _cluster_glow(x: Array, y: Array, _rng: np.random.Generator) -> Array:
     """Return the light of unresolved stars, with a Plummer profile."""
-    return np.asarray((1.0 + (x * x + y * y) / CLUSTER_CORE_FRACTION**2) ** -2)
+    return (1.0 + (x * x + y * y) / CLUSTER_CORE_FRACTION**2) ** -2
 
 
 PROFILES = {TargetKind.NEBULA: _nebula, TargetKind.GALAXY: _spiral_galaxy, TargetKind.GLOBULAR_CLUSTER: _cluster_glow}

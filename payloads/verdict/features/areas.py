@@ -205,7 +205,7 @@ class AreaFactors:
     @property
     def depth(self) -> Array:
         """The effective exposure time, relative to the best part of the field."""
-        return np.asarray(self.visible_fraction * self.flux_ratio**2 * self.sharpness * self.sky_darkness)
+        return self.visible_fraction * self.flux_ratio**2 * self.sharpness * self.sky_darkness
 
 
 def compare_areas(

@@ -35,7 +35,7 @@ def has_exchanged_parts(rows: Sequence[DetectorLike], references: Iterable[Refer
 def _read_stars(row: DetectorLike) -> NDArray[np.complex128]:
     x, y, mag = (np.array(row.areas.get(name, ()), dtype=np.float64) for name in ("star_x", "star_y", "star_core_mag"))
     stars = (x + 1j * y)[np.argsort(mag)]
-    return np.asarray(stars[np.isfinite(stars)])
+    return stars[np.isfinite(stars)]
 
 
 def _have_parts_changed_places(

@@ -140,14 +140,14 @@ def measure_sources(
 def find_trailed_or_doubled_detectors(rows: Sequence[DetectorLike]) -> NDArray[np.bool_]:
     """Return for each detector whether many of its sources are trails or doubles."""
     n_pairs = read_column(rows, "double_part") * np.minimum(read_column(rows, "n_sources"), N_SOURCES_FOR_DOUBLES) / 2
-    return np.asarray((read_column(rows, "source_axis_ratio") > TRAILED_AXIS_RATIO) | (n_pairs > MAX_CHANCE_PAIRS))
+    return (read_column(rows, "source_axis_ratio") > TRAILED_AXIS_RATIO) | (n_pairs > MAX_CHANCE_PAIRS)
 
 
 def find_smeared_detectors(rows: Sequence[DetectorLike]) -> NDArray[np.bool_]:
     """Return for each detector whether it has trails or doubles, or measured stars that only it shows as long as trails."""
     ellipticity = read_column(rows, "psf_e")
     excess = ellipticity - (finite_median(ellipticity) or 0.0)
-    return np.asarray(find_trailed_or_doubled_detectors(rows) | (excess > TRAIL_ELLIPTICITY))
+    return find_trailed_or_doubled_detectors(rows) | (excess > TRAIL_ELLIPTICITY)
 
 
 def measure_budget(

@@ -67,7 +67,7 @@ def _limit_to_supported(values: Array, n_outliers: int) -> Array:
     measured = np.sort(values[np.isfinite(values)])
     if len(measured) <= 2 * n_outliers:
         return np.full(len(values), math.nan)
-    return np.asarray(values.clip(measured[n_outliers], measured[-1 - n_outliers]))
+    return values.clip(measured[n_outliers], measured[-1 - n_outliers])
 
 
 def _count_votes(values: Array, n_stars: Array, n_outliers: int) -> Array:

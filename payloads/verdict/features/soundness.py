@@ -130,7 +130,7 @@ def _compare_with_median(values: Array) -> Array:
 
 
 def _stands_out(distance: Array, at_least: float) -> Mask:
-    return np.asarray(distance > max(at_least, MIN_OUTLIER_DISTANCE * _find_typical(distance, 40.0)))
+    return distance > max(at_least, MIN_OUTLIER_DISTANCE * _find_typical(distance, 40.0))
 
 
 def _find_wrong_gains(rows: Sequence[DetectorLike]) -> Mask:
@@ -158,7 +158,7 @@ def _find_wrong_gains(rows: Sequence[DetectorLike]) -> Mask:
     # The halo of a bright star raises the scatter too, but fades across the other amplifiers of its CCD.
     ccd = np.repeat(np.arange(len(rows)), n_amps)
     has_halo = np.bincount(ccd, ~is_wrong & (np.abs(sky) > np.log(MIN_GAIN_RATIO) / 2), len(rows)) > 0
-    return np.asarray(is_wrong & ~has_halo[ccd])
+    return is_wrong & ~has_halo[ccd]
 
 
 def _find_silent(rows: Sequence[DetectorLike]) -> Mask:
@@ -207,7 +207,7 @@ def _find_shifted(rows: Sequence[DetectorLike], camera: Camera) -> Mask:
 def _measure_offsets(rows: Sequence[DetectorLike]) -> Array:
     """Return how far each CCD's pointing is from that of the others [arcsec]."""
     east, north = (read_column(rows, f"pointing_offset_{axis}_arcsec") for axis in ("ra", "dec"))
-    return np.asarray(np.hypot(east - _find_typical(east), north - _find_typical(north)))
+    return np.hypot(east - _find_typical(east), north - _find_typical(north))
 
 
 def _find_foreign(rows: Sequence[DetectorLike]) -> Mask:

@@ -237,7 +237,7 @@ class LightSignals:
 
         from_moon = find_growth(table.moon_ratio, own(table.moon_ratio))
         from_airmass = np.sqrt(find_growth(table.airmass, own(table.airmass)))
-        return np.asarray(np.fmin(level_ratio, variance_ratio) * (from_moon * from_airmass))
+        return np.fmin(level_ratio, variance_ratio) * (from_moon * from_airmass)
 
     @property
     def throughput_decline(self) -> tuple[float, datetime] | None:
