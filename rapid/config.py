@@ -343,3 +343,8 @@ def _refuse_unknown_settings(settings_class: type[BaseSettings], values: Mapping
             suggestion = find_closest(name, [*settings_class.model_fields, *PROCESS_WIDE_SETTINGS])
             hint = f"; did you mean {suggestion}?" if suggestion else ""
             raise ConfigurationError(name, f"is not a setting ({_describe_location(name, file)}){hint}")
+
+
+def reveal_secret(secret: SecretStr | None) -> str:
+    """Return the text of a secret setting; empty if it is not set."""
+    return "" if secret is None else secret.get_secret_value()

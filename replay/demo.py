@@ -27,11 +27,12 @@ from rich.text import Text
 
 from payloads.kernel import store
 from payloads.measured import get_number
-from payloads.verdict.verdict import Judgement, Verdict
+from payloads.verdict.verdict import Judgement, Verdict, capitalise
 from rapid.base.runtime.numbers import is_number
 from rapid.base.text.plain_text import get_raw_stdout
 from rapid.base.text.plurals import pluralize
 from rapid.board.control.store import ControlStore
+from rapid.config import reveal_secret
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.purpose import find_purpose, find_series
@@ -144,7 +145,7 @@ def verdict_lines(summary: ExposureSummary) -> Table:
     reason = verdict.reason or (f"{summary.image_type.upper()} exposure." if fwhm is None else f"FWHM {fwhm:.2f}″.")
     unchecked = "".join(f" {note}" for note in verdict.unchecked_notes)
     grade = Text(verdict.judgement.word.upper(), style=GRADE_STYLES[verdict.judgement])
-    lines.add_row(f"{summary.seq_num:06d}", grade, Text(f"{reason[:1].upper()}{reason[1:]}{unchecked}"))
+    lines.add_row(f"{summary.seq_num:06d}", grade, Text(f"{capitalise(reason)}{unchecked}"))
     if verdict.advice:
         lines.add_row("", "", Text(f"Action: {verdict.advice}", style="bold"))
     return lines
@@ -277,7 +278,7 @@ class Demo:
 
     def _post(self, route: str, method: str = "POST", **body: object) -> None:
         """Act as the observer: fill in a form of the display."""
-        token = self.settings.token.get_secret_value() if self.settings.token else ""
+        token = reveal_secret(self.settings.token)
         headers = {"Authorization": f"Bearer {token}", "X-Rapid-User": "demo"}
         with contextlib.suppress(urllib3.exceptions.HTTPError):  # The night goes on without a display.
             response = urllib3.request(method, f"{self._url}api/{route}", json=body, headers=headers, timeout=30)

@@ -15,6 +15,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from rapid.stores.results.store import open_results_in
+
 if TYPE_CHECKING:
     from replay.recording.models import RecordedSummary, Recording
     from replay.simulated.plan import PlannedExposure
@@ -223,7 +225,6 @@ def rapid_night(request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pyt
 def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) -> PlayedNight:
     """Play a night in a new folder. The options and their defaults are those of the marker."""
     from rapid.errors import RapidError
-    from rapid.stores.results.store import open_results
     from replay.playing.system import SystemOptions, replay_night
 
     if unknown := sorted(options.keys() - MARKER_DEFAULTS.keys()):
@@ -246,7 +247,7 @@ def play_night(folder: Path, monkeypatch: pytest.MonkeyPatch, **options: Any) ->
         )
     except RapidError as error:
         pytest.fail(f"{MARKER}: {error}", pytrace=False)
-    with open_results(str(folder / "data" / "results.sqlite")) as results:
+    with open_results_in(folder / "data") as results:
         failures = results.failures(replayed.manifest.camera, limit=1000)
     if options["strict"] and any(replayed.manifest.invariants.values()):
         pytest.fail(f"{MARKER}: the system violated invariants\n{_describe_violations(night, replayed)}", pytrace=False)

@@ -1,7 +1,7 @@
 """Draw a camera's detectors: all with their names, those of one CCD selection (a *pattern*), or all patterns on a sheet."""
 
 from collections import Counter
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection
 from math import ceil
 from textwrap import fill
 from typing import TYPE_CHECKING, Any
@@ -124,21 +124,18 @@ def plot_pattern(camera: Camera, ids: Collection[int], title: str, *, format: st
 
 def plot_sheet(
     camera: Camera,
-    saved_patterns: Mapping[str, str] | None = None,
     *,
     format: str = "png",  # noqa: A002 - matplotlib's name
     dpi: int = 110,
 ) -> bytes:
-    """Draw all built-in and saved CCD selection patterns on one sheet.
+    """Draw all built-in CCD selection patterns on one sheet.
 
-    ``saved_patterns`` maps names to pattern texts. A pattern that cycles through several selections on successive
-    exposures gets one panel for each selection (phase).
+    A pattern that cycles through several selections on successive exposures gets one panel for each selection (phase).
     """
-    saved = {} if saved_patterns is None else saved_patterns
-    names = [pattern.name for pattern in list_patterns(camera) if not pattern.needs_arguments] + sorted(saved)
+    names = [pattern.name for pattern in list_patterns(camera) if not pattern.needs_arguments]
     panels = []
     for name in names:
-        cycle = parse_pattern(name).cycle(camera, saved)
+        cycle = parse_pattern(name).cycle(camera)
         for phase, ids in enumerate(cycle):
             panels.append((f"{name}[{phase}]" if len(cycle) > 1 else name, ids))
     n_columns = min(6, len(panels))

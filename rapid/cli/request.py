@@ -168,7 +168,7 @@ def show(
     Example: rapid request show 1763719222123-0
     """
     record = stores.client.find(request_id).record()
-    print_json(record.model_dump(mode="json", exclude_none=True)) if as_json else print(_format_details(record))
+    _print_record(record, as_json=as_json)
 
 
 @request_app.command("cancel")
@@ -245,8 +245,15 @@ def cancel_and_wait(client: RapidClient, request_id: str, *, name: str, timeout_
     return record
 
 
+def _print_record(record: "RequestRecord", *, as_json: bool) -> None:
+    if as_json:
+        print_json(record.model_dump(mode="json", exclude_none=True))
+    else:
+        print(_format_details(record))
+
+
 def _print_outcome(record: RequestRecord, *, as_json: bool) -> None:
-    print_json(record.model_dump(mode="json", exclude_none=True)) if as_json else print(_format_details(record))
+    _print_record(record, as_json=as_json)
     if record.state is not RequestState.DONE:
         raise typer.Exit(EXIT_NOT_DONE)
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta, timezone
 
 from rapid.base.text.pasted_text import normalize_text
-from rapid.definitions.exposure.times import leap_seconds
+from rapid.definitions.exposure.times import tai_minus_utc
 
 MAX_SEEING_ARCSEC = 20.0
 FORMAT_HINT = "write the columns `time` (UTC, ISO 8601) and `seeing` (arcsec), as in 2026-11-21T03:12:05Z,0.83"
@@ -74,7 +74,7 @@ class _Columns:
         texts = (*parts, " ".join(parts[:2]), " ".join(parts[1::-1]))
         timestamp = next(filter(None, (_parse_time(text, self.zone) for text in texts)), None)
         if timestamp is not None and self.is_tai:
-            timestamp -= timedelta(seconds=leap_seconds(timestamp.replace(tzinfo=None)))
+            timestamp -= tai_minus_utc(timestamp.replace(tzinfo=None))
         return timestamp, _parse_seeing(cells[self.seeing], self.unit_arcsec)
 
 

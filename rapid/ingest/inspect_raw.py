@@ -18,6 +18,7 @@ from rapid.stores.products.s3 import (
     fetch_object,
     is_s3_uri,
     parse_object_uri,
+    s3_errors,
 )
 
 
@@ -67,10 +68,8 @@ def inspect_raw(uri: str, camera: Camera, size_bytes: int | None = None) -> tupl
             lambda offset, length: fetch_object(location, location.path, offset=offset, length=length),
             ahead=64 * 1024,
         )
-        try:
+        with s3_errors("raw", uri):
             return read_raw_header(data, uri=uri, camera=camera), size
-        except S3_ERRORS as error:
-            raise as_rapid_error(error, kind="raw", key=uri) from error
     try:
         descriptor = os.open(uri.removeprefix("file://"), os.O_RDONLY | os.O_NONBLOCK | os.O_CLOEXEC)
     except FileNotFoundError as error:

@@ -22,7 +22,13 @@ from rapid.errors import StoreError
 from rapid.ingest.files import FileRule, find_rule
 from rapid.ingest.inbox import IngestQueue
 from rapid.ingest.models import IngestItem
-from rapid.stores.products.s3 import S3_ERRORS, S3Location, as_rapid_error, client_for, is_s3_uri, parse_store_url
+from rapid.stores.products.s3 import (
+    S3Location,
+    client_for,
+    is_s3_uri,
+    parse_store_url,
+    s3_errors,
+)
 from rapid.stores.products.store import url_to_path
 
 log = structlog.get_logger()
@@ -143,13 +149,11 @@ class NonRawFileSource:
 
     @staticmethod
     def _list_objects(location: S3Location) -> Iterator[tuple[str, int, str, float]]:
-        prefix = f"{location.path}/" if location.path else ""
-        try:
+        prefix = location.prefix
+        with s3_errors("bucket", location.bucket):
             pages = (
                 client_for(location).get_paginator("list_objects_v2").paginate(Bucket=location.bucket, Prefix=prefix)
             )
             for page in pages:
                 for entry in page.get("Contents", ()):
                     yield location.uri(entry["Key"]), entry["Size"], entry.get("ETag", ""), 0.0
-        except S3_ERRORS as error:
-            raise as_rapid_error(error, kind="bucket", key=location.bucket) from error

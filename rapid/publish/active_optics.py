@@ -125,15 +125,15 @@ class ActiveOptics(ResultsDestination):
         StoreError
             Raised if the repository is unavailable.
         """
-        self._butler_thread.submit(self._put, data).result()
+        self._butler_thread.call(self._put, data)
 
     def complete(self, camera: str, visit: int, detectors: Iterable[int]) -> None:
         """Give a table without values to each of these corners that has none. Raises as `send` does."""
-        self._butler_thread.submit(self._complete, camera, visit, detectors).result()
+        self._butler_thread.call(self._complete, camera, visit, detectors)
 
     def prepare(self, camera: str) -> None:
         """Open the repository before the first exposure, and create the chained collection, which MTAOS needs at once."""
-        self._butler_thread.submit(self._open).result()
+        self._butler_thread.call(self._open)
         # The tables need the optics, whose packages take a second to load. Without them, there is no fit either.
         with contextlib.suppress(PayloadError):
             z4_um_per_mm(camera, "r")
@@ -141,7 +141,7 @@ class ActiveOptics(ResultsDestination):
     def close(self) -> None:
         """Close the repository."""
         if self._tables is not None:
-            self._butler_thread.submit(close_butler, self._tables.butler).result()
+            self._butler_thread.call(close_butler, self._tables.butler)
             self._tables = self._set_point = None
         self._butler_thread.shutdown()
 

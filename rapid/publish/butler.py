@@ -102,7 +102,7 @@ class ButlerDestination(ResultsDestination):
     def send(self, parcel: OutboxMessage, data: bytes) -> None:  # noqa: ARG002 - the exposure is given in `data`
         """Put an exposure's datasets, or certify calibs."""
         # The Butler's errors do not show whether they are transient, so the outbox retries a limited number of times.
-        self._butler_thread.submit(self._put, json.loads(data)).result()
+        self._butler_thread.call(self._put, json.loads(data))
 
     def prepare(self, camera: str) -> None:
         """Open the repository. If it is new, reset its entries in the delivery ledger.
@@ -112,12 +112,12 @@ class ButlerDestination(ResultsDestination):
         StoreError
             Raised if the repository is unavailable.
         """
-        self._butler_thread.submit(self._open, camera).result()
+        self._butler_thread.call(self._open, camera)
 
     def close(self) -> None:
         """Close the repository."""
         if self._repository is not None:
-            self._butler_thread.submit(self._repository.close).result()
+            self._butler_thread.call(self._repository.close)
         self._butler_thread.shutdown()
 
     def _open(self, camera: str) -> tuple[ResultDatasets, CalibDatasets]:

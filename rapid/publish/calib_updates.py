@@ -4,13 +4,13 @@ The publish role does this, because it has access to the Butler, one of its proc
 """
 
 from collections.abc import Callable
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 import structlog
 
 from rapid.base.runtime.backoff import pause
 from rapid.base.runtime.threads import in_thread
-from rapid.definitions.exposure.times import leap_seconds
+from rapid.definitions.exposure.times import tai_minus_utc
 from rapid.job_queue.client import AsyncJobQueue
 from rapid.job_queue.models import EventKind
 from rapid.outside.butler.calib_import import CalibFollower
@@ -37,7 +37,7 @@ async def follow_calibs(
             await pause(STANDBY_INTERVAL_S)
             continue
         now = datetime.now(UTC)
-        now_tai = now.replace(tzinfo=None) + timedelta(seconds=leap_seconds(now))
+        now_tai = now.replace(tzinfo=None) + tai_minus_utc(now)
         try:
             if changed_ids := await in_thread(follower.update, now_tai, may_continue=is_active):
                 log.info("the imported calibs have changed", n_calibs=len(changed_ids))

@@ -5,6 +5,7 @@ from pathlib import Path
 
 from rapid.base.text.site_files import is_yaml_name
 from rapid.definitions.camera.models import Camera
+from rapid.definitions.camera.names import list_camera_folders
 from rapid.definitions.camera.store import load_camera
 from rapid.errors import ConfigurationError, NotFoundError
 
@@ -23,7 +24,7 @@ def load_and_register_camera(name_or_path: str) -> Camera:
     if not is_yaml_name(name_or_path):
         return camera
     path = Path(name_or_path).absolute()
-    folders = [folder for folder in os.environ.get("RAPID_CAMERA_PATH", "").split(os.pathsep) if folder]
+    folders = list_camera_folders()
     if str(path.parent) not in folders:
         os.environ["RAPID_CAMERA_PATH"] = os.pathsep.join([str(path.parent), *folders])
     try:

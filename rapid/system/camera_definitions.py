@@ -12,7 +12,7 @@ import tempfile
 from pathlib import Path
 
 from rapid.base.runtime.atomic_files import write_atomically
-from rapid.definitions.camera.names import validate_camera_name
+from rapid.definitions.camera.names import list_camera_folders, validate_camera_name
 from rapid.definitions.camera.store import portable_definition
 from rapid.errors import ConfigurationError, StoreError
 from rapid.job_queue import keys
@@ -72,6 +72,6 @@ def find_definition(camera: str, *, data: Path, redis_url: str) -> None:
 
 
 def _add_to_camera_path(folder: Path) -> None:
-    folders = [entry for entry in os.environ.get("RAPID_CAMERA_PATH", "").split(os.pathsep) if entry]
+    folders = list_camera_folders()
     if str(folder) not in folders:
         os.environ["RAPID_CAMERA_PATH"] = os.pathsep.join([*folders, str(folder)])

@@ -12,6 +12,7 @@ from rapid.base.runtime.tasks import background_tasks
 from rapid.board.control.store import AsyncControlStore
 from rapid.board.publishing.status import PublishStatus
 from rapid.board.publishing.store import get_status
+from rapid.config import reveal_secret
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.duties import Duty
 from rapid.definitions.pipeline.store import default_pipeline_registry
@@ -101,7 +102,7 @@ def _make_rubintv(
     if settings.publish_display_url:
         links["This night on our own display"] = settings.publish_display_url.rstrip("/") + NIGHT_PAGE
     publisher = RubinTVPublisher(
-        load_catalogue(camera.name, None, settings.publish_channels),
+        load_catalogue(camera.name, settings.publish_channels),
         camera,
         results,
         open_products(settings.products),
@@ -153,12 +154,12 @@ def _make_consdb(settings: RoleSettings, camera: Camera) -> ResultsDestination:
     """Return the ConsDB destination. Raise `ConfigurationError` if ConsDB does not know the camera."""
     from rapid.publish.consdb import ConsDBClient
 
-    instrument = load_catalogue(camera.name, None, settings.publish_channels).consdb
+    instrument = load_catalogue(camera.name, settings.publish_channels).consdb
     if not instrument:
         reason = f"ConsDB has no instrument for {camera.name}; name one in the file RAPID_PUBLISH_CHANNELS"
         raise ConfigurationError("publish_consdb", reason)
     token = settings.publish_consdb_token
-    secret = token.get_secret_value() if token is not None else ""
+    secret = reveal_secret(token)
     products = open_products(settings.products)
     return ConsDBClient(settings.publish_consdb, token=secret, instrument=instrument, products=products)
 

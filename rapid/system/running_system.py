@@ -74,18 +74,20 @@ def check_is_not_waiting(data: Path) -> None:
 
 def remember_requirements(data: Path, requirements: Path | None) -> None:
     """Record in the data folder which requirements the roles use, so that a report grades with the same limits."""
-    with contextlib.suppress(OSError):  # a full disk must not stop the start
-        (data / REQUIREMENTS_FILE).unlink(missing_ok=True)
-        if requirements is not None:
-            (data / REQUIREMENTS_FILE).write_text(f"{requirements.absolute()}\n", encoding="utf-8")
+    _remember(data / REQUIREMENTS_FILE, requirements and requirements.absolute())
 
 
 def remember_fwhm_limit(data: Path, limit_arcsec: float | None) -> None:
     """Record the setting ``max_fwhm_arcsec`` in the data folder, like the requirements."""
-    with contextlib.suppress(OSError):
-        (data / FWHM_LIMIT_FILE).unlink(missing_ok=True)
-        if limit_arcsec is not None:
-            (data / FWHM_LIMIT_FILE).write_text(f"{limit_arcsec!r}\n", encoding="utf-8")
+    _remember(data / FWHM_LIMIT_FILE, limit_arcsec)
+
+
+def _remember(file: Path, value: Path | float | None) -> None:
+    """Write a setting into its file, or remove the file if the setting is not set."""
+    with contextlib.suppress(OSError):  # a full disk must not stop the start
+        file.unlink(missing_ok=True)
+        if value is not None:
+            file.write_text(f"{value}\n", encoding="utf-8")
 
 
 def remember_imported_cameras(data: Path, cameras: set[str], *, is_new_store: bool) -> None:

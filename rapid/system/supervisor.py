@@ -25,6 +25,7 @@ from rapid.base.runtime.descendants import kill_descendants, kill_group
 from rapid.base.runtime.line_process import has_secrets
 from rapid.base.runtime.process_start import is_starting
 from rapid.base.runtime.standby import Command, Standby, can_fork, fork_standbys, release_standbys, take_standby
+from rapid.config import reveal_secret
 from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import StoreError
 from rapid.job_queue.valkey import EmbeddedValkey
@@ -148,7 +149,7 @@ class Supervisor:
         self.settings = settings
         self.data = settings.data.absolute()
         self.on_restart: Callable[[str, int], None] = lambda _name, _status: None
-        password = settings.valkey_password.get_secret_value() if settings.valkey_password else ""
+        password = reveal_secret(settings.valkey_password)
         self._valkey = EmbeddedValkey(self.data / VALKEY, password=password) if embedded else None
         self._backoff_s = backoff_s
         self._max_backoff_s = max_backoff_s

@@ -16,7 +16,9 @@ import typer
 
 from rapid.base.text.plain_text import get_raw_stdout
 from rapid.base.text.plurals import pluralize
+from rapid.config import reveal_secret
 from rapid.errors import ConfigurationError
+from rapid.stores.results.store import open_results_in
 from replay.commands.record import warn_of_missing_inputs
 
 if TYPE_CHECKING:
@@ -212,7 +214,7 @@ def _make_target(to: str, notify: str) -> "RawTarget":
 
     if is_s3_uri(to):
         secret = make_settings().ingest_secret if notify else None
-        return BucketTarget(to, notify_url=notify, secret=secret.get_secret_value() if secret is not None else "")
+        return BucketTarget(to, notify_url=notify, secret=reveal_secret(secret))
     if notify:
         raise ConfigurationError("notify", "a directory is watched: only a bucket sends notifications")
     return DirectoryTarget(url_to_path(to))
@@ -224,7 +226,6 @@ def _connect_system(night: "Recording", redis: str | None, data: Path | None) ->
     from rapid.board.control.store import ControlStore
     from rapid.definitions.pipeline.store import default_pipeline_registry
     from rapid.job_queue.client import JobQueue
-    from rapid.stores.results.store import open_results
     from replay.playing.targets import SystemTarget
 
     camera = night.camera()
@@ -234,7 +235,7 @@ def _connect_system(night: "Recording", redis: str | None, data: Path | None) ->
         raise ConfigurationError(
             "redis", f"no head of {camera.name} is active there: is a system for that camera running?"
         )
-    results = open_results(str(data / "results.sqlite")) if data is not None else None
+    results = open_results_in(data) if data is not None else None
     return SystemTarget(
         camera, board, control=ControlStore(board.connection, camera, default_pipeline_registry()), results=results
     )

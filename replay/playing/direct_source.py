@@ -14,8 +14,8 @@ from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError, StoreError
 from rapid.outside.arrival.arrival_filter import ArrivalFilter, make_expected_sensors, make_quarantine
 from rapid.outside.arrival.decide import FileKind, classify_file
-from rapid.outside.arrival.inspect_file import FileSnapshot, inspect_file
-from rapid.outside.arrival.models import Arrival, RawHeader, RawVersion
+from rapid.outside.arrival.inspect_file import FileSnapshot, inspect_file, make_raw_version
+from rapid.outside.arrival.models import Arrival, RawHeader
 from rapid.outside.arrival.source import read_raw
 from replay.simulated.fits_writer import write_atomically
 
@@ -76,7 +76,7 @@ class DirectSource:
         if snapshot.header is not None:
             return self._filter.admit(
                 snapshot.header,
-                RawVersion(path, snapshot.stat_signature.size_bytes, str(snapshot.stat_signature.modified_ns)),
+                make_raw_version(path, snapshot.stat_signature),
             )
         return make_expected_sensors(path, snapshot.sensors or frozenset(), self._camera)
 

@@ -5,13 +5,13 @@ import threading
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
-from typing import Protocol
 
 from rapid.errors import ConfigurationError, StoreError
 from rapid.job_queue.client import JobQueue
 from rapid.system.supervisor import Supervisor
 from replay.playing import processes
 from replay.playing.board_events import Milestone, QueueEventFollower, QueueEventHistory
+from replay.playing.bucket_proxy import BucketProxy
 from replay.playing.faults import (
     AWAIT_KIND,
     VALKEY,
@@ -39,18 +39,6 @@ MAX_FREEZE_ATTEMPTS = 5
 """Attempts to freeze a worker during a job, because the job may end at that moment."""
 
 
-class Bucket(Protocol):
-    """A bucket that can be made unreachable."""
-
-    def cut(self, for_s: float) -> None:
-        """Become unreachable for some time."""
-        ...
-
-    def wait_until_open(self, timeout_s: float) -> bool:
-        """Wait until the bucket is reachable, and return whether it is."""
-        ...
-
-
 @dataclass
 class FaultInjector:
     """Injects faults one after the other, and resumes frozen processes.
@@ -70,7 +58,7 @@ class FaultInjector:
     supervisor: Supervisor
     board: JobQueue
     follower: QueueEventFollower
-    bucket: Bucket | None = None
+    bucket: BucketProxy | None = None
     timeout_s: float = START_TIMEOUT_S
     condition_timeout_s: float = WAIT_TIMEOUT_S
     on_timeout: Callable[[], object] = lambda: None

@@ -1,11 +1,11 @@
 """Give a replay the recorded definition of its camera, and say how the present one differs from it."""
 
 import contextlib
-import os
 from pathlib import Path
 
 import yaml
 
+from rapid.definitions.camera.names import list_camera_folders
 from rapid.definitions.camera.store import camera_name, load_camera, portable_definition
 from rapid.errors import ConfigurationError, RapidError
 from rapid.system.settings import make_settings
@@ -53,7 +53,7 @@ def camera_file(recording: Recording, folder: Path) -> str:
     path.write_text(recording.manifest.camera_yaml, encoding="utf-8")
 
     # A camera that is derived from the packaged one of its name must not be registered, and so derived, twice.
-    for known_folder in filter(None, os.environ.get("RAPID_CAMERA_PATH", "").split(os.pathsep)):
+    for known_folder in list_camera_folders():
         known = Path(known_folder) / f"{name}.yaml"
         if known.is_file() and known.read_bytes() == path.read_bytes():
             path = known

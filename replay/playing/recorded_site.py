@@ -20,7 +20,7 @@ from rapid.definitions.pipeline.store import default_pipeline_registry
 from rapid.errors import ConfigurationError, RapidError
 from rapid.redaction import redact_document
 from rapid.stores.results.models import CalibRecord
-from rapid.stores.results.store import ResultsStore, open_results
+from rapid.stores.results.store import ResultsStore, open_results_in
 from rapid.system.settings import make_settings
 from replay.recording.file_finder import FileFinder
 from replay.recording.input_models import NightInputs
@@ -39,7 +39,7 @@ def restore_site(
 
     data = folder / "data"
     data.mkdir(exist_ok=True)
-    with open_results(str(data / "results.sqlite")) as results:
+    with open_results_in(data) as results:
         write_rows(results, {name: [row for row in rows if row not in late_rows] for name, rows in inputs.rows.items()})
         for calib in inputs.calibs:
             if calib.calib_id not in inputs.late_calibs:

@@ -512,7 +512,6 @@ def replay_night(
     rate: float = math.inf,
     options: SystemOptions | None = None,
     seed: int | None = None,
-    max_open: int | None = None,
     max_gap_s: float | None = None,
     stall_s: float = STALL_S,
     on_step: Callable[[PlayProgress], None] = lambda _progress: None,
@@ -530,8 +529,6 @@ def replay_night(
         Seconds of the night per second; as fast as possible by default.
     options
         Options of the system. Those that are not set are taken from the recording.
-    max_open
-        Maximum number of exposures in progress at unlimited speed; the night's by default.
     max_gap_s
         Maximum pause between two events [s].
     wrap_target
@@ -612,7 +609,7 @@ def replay_night(
         exposure_limit = ExposureLimit(
             system.follower,
             night,
-            max_open=max_open or recording.manifest.system.max_open,
+            max_open=recording.manifest.system.max_open,
             stall_s=stall_s,
             on_timeout=on_timeout,
             has_failed=lambda: system.has_stalled,

@@ -10,7 +10,7 @@ from rapid.gather.mosaics import add_mosaics
 from rapid.reports.thumbnails import thumbnail
 from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.store import open_results
+from rapid.stores.results.store import open_results_in
 from replay.recording.models import Picture
 from replay.recording.outcome import read_prompt_summaries
 from replay.stalls import with_progress
@@ -30,7 +30,7 @@ def make_pictures(summaries: Iterable[ExposureSummary], products: ProductsStore)
 def draw_pictures(data: Path, camera: str, exposures: Collection[int]) -> list[Picture]:
     """Return pictures of some exposures from the data folder of a replay, whose gathers have drawn no mosaics."""
     products = open_products(str(data / "products"))
-    with open_results(str(data / "results.sqlite")) as results:
+    with open_results_in(data) as results:
         summaries = read_prompt_summaries(results, camera, exposures)
         undrawn = [summary for summary in summaries if not summary.is_build and "mosaic" not in summary.products]
         for summary in with_progress(undrawn):

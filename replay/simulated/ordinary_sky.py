@@ -18,6 +18,7 @@ from payloads.night.sun import find_night_limits
 from rapid.definitions.camera.geometry import corners_mm
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.header_words import filter_to_band
+from rapid.definitions.exposure.sky_position import airmass_at
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError
 from replay.simulated import sky_model
@@ -173,7 +174,7 @@ class SkySimulator:
         n_stars = round(nominal["stars_per_detector"] * field.star_density)
         tracking_error = self._tracking_rng.normal(0.0, TRACKING_FRACTION * sky.pointing_error_arcsec, 2)
         scene = Scene(
-            airmass=1.0 / math.sin(math.radians(altitude_deg)),
+            airmass=airmass_at(altitude_deg),
             zenith_seeing_arcsec=nominal["seeing_arcsec"] * self._seeing.sample(time),
             moon_sky_ratio=1.0 + moonlight / airglow,
             band_offset_mag=band.offset_mag,

@@ -26,6 +26,7 @@ from rapid.definitions.exposure.ids import make_exposure_id
 from rapid.definitions.exposure.models import ImageType
 from rapid.definitions.exposure.naming import make_obs_id
 from rapid.definitions.exposure.site_fields import DayNumber
+from rapid.definitions.exposure.sky_position import airmass_at
 from rapid.documents import FiniteFrozenModel
 from rapid.errors import ConfigurationError, NotFoundError
 from replay.simulated.as_built import AsBuilt, AsBuiltTelescope
@@ -320,7 +321,7 @@ def _track_field(az_el_deg: tuple[float, float], camera: Camera, *, since: datet
 
 def _make_scene(target: TargetKind, values: dict[str, Any], camera: Camera) -> Scene:
     x_min, x_max, *_ = extent_mm(camera)
-    airmass = 1.0 / math.sin(math.radians(values["elevation_deg"]))
+    airmass = airmass_at(values["elevation_deg"])
     return make_steady_scene(
         target, airmass=airmass, seeing_arcsec=values["seeing_arcsec"], field_size_mm=x_max - x_min
     )

@@ -1,11 +1,11 @@
 """Make a recording of a planned night without running a system."""
 
 from collections.abc import Iterable, Iterator, Mapping
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.store import load_camera, portable_definition
-from rapid.definitions.exposure.times import leap_seconds
+from rapid.definitions.exposure.times import tai_minus_utc
 from replay.recording.events import NightEvent, RawsEvent, SidecarEvent
 from replay.recording.models import Manifest, Recording
 from replay.simulated.headers import NightHeaders, RawMetadata
@@ -85,4 +85,4 @@ def make_headers(
 
 def tai_to_utc(tai: datetime) -> datetime:
     """Convert a TAI time from a header to UTC."""
-    return (tai - timedelta(seconds=leap_seconds(tai))).replace(tzinfo=UTC)
+    return (tai - tai_minus_utc(tai)).replace(tzinfo=UTC)

@@ -1,10 +1,10 @@
 """The true observing conditions of one simulated exposure that vary on a normal night and are not faults."""
 
-import math
 from enum import StrEnum
 
 from pydantic import Field
 
+from rapid.definitions.exposure.sky_position import airmass_at
 from rapid.documents import FiniteFrozenModel
 from replay.simulated.sky_model import BANDS, seeing_factor
 
@@ -67,7 +67,7 @@ def make_steady_scene(kind: TargetKind, *, airmass: float, seeing_arcsec: float,
 def make_clear_scene(band_name: str | None, elevation_deg: float, seeing_arcsec: float) -> Scene:
     """Return a sky with only stars, which have the zero point and the extinction of their band."""
     band = BANDS.get(band_name or "", BANDS["r"])
-    airmass = 1.0 / math.sin(math.radians(max(elevation_deg, 1.0)))
+    airmass = airmass_at(elevation_deg)
     return Scene(
         airmass=airmass,
         zenith_seeing_arcsec=seeing_arcsec / seeing_factor(band, airmass),

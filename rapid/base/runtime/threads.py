@@ -62,6 +62,10 @@ class SerialThread:
         self._calls.put(partial(_resolve, future, partial(call, *args, **kwargs)))
         return future
 
+    def call(self, call: Callable[P, T], *args: P.args, **kwargs: P.kwargs) -> T:
+        """Queue a call and wait for it; return its result or raise its error."""
+        return self.submit(call, *args, **kwargs).result()
+
     def shutdown(self) -> None:
         """Let the thread end after the queued calls, without waiting for that."""
         self._is_shut_down = True

@@ -1,6 +1,6 @@
 """`rapid calib build` and `rapid calib import`: make master calibs, or take them from a Butler repository."""
 
-from datetime import datetime, timedelta
+from datetime import datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated, Any
 
@@ -14,6 +14,7 @@ from rapid.cli.output import print_json, print_note
 from rapid.cli.request import EXIT_NOT_DONE, parse_payload_config, wait_for_request
 from rapid.cli.stores import LiveStores, whoami
 from rapid.definitions.calib_kinds import CALIB_KINDS
+from rapid.definitions.exposure.times import tai_minus_utc
 from rapid.errors import ConfigurationError, RapidError
 
 if TYPE_CHECKING:
@@ -146,7 +147,6 @@ def import_calibs(
 
     Example: rapid calib import /repo/main --collection LSSTCam/calib
     """
-    from rapid.definitions.exposure.times import leap_seconds
     from rapid.outside.butler.calib_import import import_calib
     from rapid.outside.butler.certified_calibs import KINDS, find_certified
     from rapid.outside.butler.lazy_import import close_butler, daf_butler
@@ -161,7 +161,7 @@ def import_calibs(
     store = CalibStore(stores.settings.calibs, stores.results)
     collection = collection or f"{stores.camera.name}/calib"
     detector_id = None if detector is None else parse_detector(stores.camera, detector)
-    at = at or stores.now.replace(tzinfo=None) + timedelta(seconds=leap_seconds(stores.now))  # now, in TAI
+    at = at or stores.now.replace(tzinfo=None) + tai_minus_utc(stores.now)  # now, in TAI
     butler = open_reader(repository)
     imported_ids, n_failed = [], 0
     try:

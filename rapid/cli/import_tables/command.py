@@ -14,6 +14,7 @@ from rapid.cli.import_tables.output import describe_limit, describe_night, print
 from rapid.cli.options import AsJson, CameraName, DataFolderOption
 from rapid.cli.output import print_json, print_note
 from rapid.cli.stores import Stores
+from rapid.config import reveal_secret
 from rapid.errors import ConfigurationError, NotFoundError
 from rapid.system.running_system import IMPORTED_DEFINITIONS, find_requirements, remember_imported_cameras
 
@@ -196,9 +197,9 @@ def _open_service(url: str, stores: Stores, *, with_ccds: bool) -> "ConsDBTables
     from rapid.system.importing.service import ConsDBTables
 
     name, token = stores.camera.name, stores.settings.publish_consdb_token
-    if not (instrument := load_catalogue(name, None, stores.settings.publish_channels).consdb):
+    if not (instrument := load_catalogue(name, stores.settings.publish_channels).consdb):
         raise ConfigurationError("camera", f"ConsDB has no instrument for {name}")
-    queries = ConsDBQueries(url, instrument, token=token.get_secret_value() if token else "")
+    queries = ConsDBQueries(url, instrument, token=reveal_secret(token))
     return ConsDBTables(queries, name, with_ccds=with_ccds)
 
 

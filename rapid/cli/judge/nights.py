@@ -17,7 +17,7 @@ from rapid.definitions.exposure.detector_files import name_exposure_files
 from rapid.reports.text import describe_season, wrap_sentences
 from rapid.stores.nightlog.night import Night, load_compact_exposure_summaries
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.store import ResultsStore, open_results
+from rapid.stores.results.store import ResultsStore, open_results_in
 from rapid.system.standalone.judge import JudgedExposure
 
 
@@ -41,7 +41,7 @@ def arrange_judged(
 ) -> dict[str, list[str]]:
     """Return the files of each folder for a stacker. The parameters are those of `describe_nights`."""
     files = defaultdict(list, {exposure.summary.exposure: list(map(str, exposure.files)) for exposure in judged})
-    with open_results(str(folder / "results.sqlite")) as results:
+    with open_results_in(folder) as results:
         return arrange_for_stacking(results, camera.name, plan, grades=grades, find_files=files.__getitem__)
 
 
@@ -53,7 +53,7 @@ def describe_nights(camera: Camera, judged: Sequence[JudgedExposure], folder: Pa
     folder
         The folder in which `rapid.system.standalone.judge.judge_exposures` has left its results and products.
     """
-    with open_results(str(folder / "results.sqlite")) as results:
+    with open_results_in(folder) as results:
         for day_obs, summaries in read_nights(camera, judged, results):
             if (digest := digest_night(Night.of(summaries), camera)).exposures:
                 yield wrap_sentences([format_night_title(camera.name, day_obs), *digest.sentences])

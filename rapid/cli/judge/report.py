@@ -18,7 +18,7 @@ from rapid.reports.report_models import NightReport
 from rapid.reports.thumbnails import make_thumbnails
 from rapid.stores.products.store import ProductsStore, open_products
 from rapid.stores.results.models import ExposureSummary
-from rapid.stores.results.store import ResultsStore, open_results
+from rapid.stores.results.store import ResultsStore, open_results_in
 from rapid.system.standalone.exposures import FileProblem
 from rapid.system.standalone.judge import JudgedExposure
 
@@ -34,7 +34,7 @@ def report_nights(
         The folder in which `rapid.system.standalone.judge.judge_exposures` has left its results and products.
     """
     products = open_products(str(folder / "products"))
-    with open_results(str(folder / "results.sqlite")) as results:
+    with open_results_in(folder) as results:
         printed = {(exposure.summary.exposure, exposure.summary.pipeline) for exposure in judged}
         for day_obs, summaries in read_nights(camera, judged, results):
             report = night_report(camera, results, day_obs, stored_summaries=summaries, requirements=requirements)

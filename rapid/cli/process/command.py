@@ -34,12 +34,11 @@ from rapid.errors import (
     WrongCameraError,
 )
 from rapid.outside.arrival.decide import FileKind
-
-if TYPE_CHECKING:
-    from rapid.worker.run import PipelineRun, PipelineRunner, RawInput
+from rapid.stores.results.store import open_results_in
 
 if TYPE_CHECKING:
     from rapid.outside.arrival.exposure_numbers import SequenceNumberAssigner
+    from rapid.worker.run import PipelineRun, PipelineRunner, RawInput
 
 
 def process(
@@ -226,9 +225,8 @@ def _print_result(document: dict[str, Any], *, as_json: bool, verbose: bool = Fa
 def open_calibs(data: Path) -> Any:
     """Return a function that looks up an exposure's calibs in a data folder."""
     from rapid.stores.calibs.store import CalibCache, CalibStore, FrameCalibs
-    from rapid.stores.results.store import open_results
 
-    results = open_results(str(data / "results.sqlite"))
+    results = open_results_in(data)
     cache = CalibCache(CalibStore(data / "calibs", results), results)
     cache.refresh()
     return lambda info: FrameCalibs(cache, info)

@@ -15,7 +15,7 @@ from rapid.base.text.tables import format_table
 from rapid.cli.options import AsJson, read_day
 from rapid.cli.output import print_note, print_result
 from rapid.cli.stores import DataStores
-from rapid.config import load_settings
+from rapid.config import load_settings, reveal_secret
 from rapid.errors import ConfigurationError, NotFoundError, StoreError
 from rapid.publish.rubintv.channels import load_catalogue
 from rapid.system.settings import RoleSettings
@@ -56,10 +56,10 @@ def compare(
     url = consdb or configured.publish_consdb
     if not url:
         raise ConfigurationError("consdb", "give --consdb, or set RAPID_PUBLISH_CONSDB")
-    if not (instrument := load_catalogue(name, None, settings.publish_channels).consdb):
+    if not (instrument := load_catalogue(name, settings.publish_channels).consdb):
         raise ConfigurationError("camera", f"ConsDB has no instrument for {name}")
     token = settings.publish_consdb_token
-    reader = ConsDBReader(url, instrument, token=token.get_secret_value() if token else "")
+    reader = ConsDBReader(url, instrument, token=reveal_secret(token))
     appeared_at = watch(reader, night, duration_s=watch_s) if watch_s else {}
     report = compare_night(
         results,

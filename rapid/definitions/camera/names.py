@@ -62,3 +62,8 @@ def _read_name(name: str, _search_path: str) -> str:
         return camera_name(name)
     except (NotFoundError, ConfigurationError):
         return name
+
+
+def list_camera_folders() -> list[str]:
+    """Return the folders in ``RAPID_CAMERA_PATH``, which hold a site's own definitions."""
+    return [folder for folder in os.environ.get("RAPID_CAMERA_PATH", "").split(os.pathsep) if folder]

@@ -15,7 +15,7 @@ from rapid.definitions.exposure.ids import CONTROLLERS, exposure_id_for, make_ex
 from rapid.definitions.exposure.models import ExposureInfo
 from rapid.definitions.exposure.naming import RawName, make_obs_id
 from rapid.definitions.exposure.optics_keys import read_optics, read_rig
-from rapid.definitions.exposure.times import leap_seconds
+from rapid.definitions.exposure.times import tai_minus_utc
 from rapid.errors import HeaderError, NotFoundError, UndatedRawError, WrongCameraError
 
 _OBS_ID = re.compile(r"([A-Z]{2})_([A-Z])_(\d{8})_(\d{1,6})")
@@ -142,7 +142,7 @@ def _choose_model(values: HeaderValues, camera: Camera | None, name: RawName | N
 
 def _seconds_of_night(begin: datetime, camera: Camera) -> int:
     """Return the whole seconds from the start of the observing day to ``begin``, which is in TAI."""
-    shifted = begin - timedelta(seconds=leap_seconds(begin)) - camera.night_turn
+    shifted = begin - tai_minus_utc(begin) - camera.night_turn
     return shifted.hour * 3600 + shifted.minute * 60 + shifted.second
 
 
@@ -189,7 +189,7 @@ def _read_day_obs(values: HeaderValues, begin: datetime | None, camera: Camera) 
         day = _parse_day_obs(re.sub(r"\D", "", (values.text(key) or "").split("T")[0].removesuffix(".0")))
         if day is not None:
             return day
-    return None if begin is None else camera.day_obs_at(begin - timedelta(seconds=leap_seconds(begin)))
+    return None if begin is None else camera.day_obs_at(begin - tai_minus_utc(begin))
 
 
 def identify_exposure(

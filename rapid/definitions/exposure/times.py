@@ -60,6 +60,11 @@ def as_datetime(value: object) -> datetime | None:
         return None
 
 
+def tai_minus_utc(moment: datetime) -> timedelta:
+    """Return the `leap_seconds` at a moment as a time span."""
+    return timedelta(seconds=leap_seconds(moment))
+
+
 def tai_to_utc(value: object) -> datetime | None:
     """Return a header's time (TAI) as UTC; None if it is not a time. The zone of a `datetime` is ignored.
 
@@ -70,7 +75,7 @@ def tai_to_utc(value: object) -> datetime | None:
     """
     tai = as_datetime(value)
     try:
-        return None if tai is None else tai.replace(tzinfo=UTC) - timedelta(seconds=leap_seconds(tai))
+        return None if tai is None else tai.replace(tzinfo=UTC) - tai_minus_utc(tai)
     except OverflowError:  # a clock that was not set
         return None
 

@@ -51,6 +51,7 @@ from rapid.stores.products.s3 import (
     client_for,
     fetch_object,
     parse_object_uri,
+    s3_errors,
 )
 
 log = structlog.get_logger()
@@ -165,7 +166,7 @@ class BucketSource:
 
     def watches(self, event: ObjectCreated) -> bool:
         """Return whether a new object is a raw or a sidecar in the watched location."""
-        prefix = f"{self.location.path}/" if self.location.path else ""
+        prefix = self.location.prefix
         is_inside = event.bucket == self.location.bucket and event.key.startswith(prefix)
         return is_inside and self._is_raw_or_sidecar(event.key)
 
@@ -279,7 +280,7 @@ class BucketSource:
                     raw = self._numbers.assign(raw) if self._numbers else raw
             except SharedBeginError as problem:
                 return [make_quarantine(uri, problem, size)]
-            fingerprint_text = raw.fingerprint.to_text() if raw.fingerprint else ""
+            fingerprint_text = raw.fingerprint_text
             return self._filter.admit_all(raw, RawVersion(raw.uri, size, inspected_object.entry.etag, fingerprint_text))
         sensors = make_expected_sensors(uri, inspected_object.sensors or frozenset(), self._camera)
         return [] if sensors is None else [sensors]
@@ -287,19 +288,15 @@ class BucketSource:
     def list_all(self) -> Iterator[ListedObject]:
         """List the whole bucket lazily, and yield its raws and sidecars, newest exposures first."""
         days = range(self._get_oldest_night(), ALL_DAYS.stop)
-        try:
+        with s3_errors("bucket", self.location.bucket):
             for listed_object in list_all_objects(self.location, n_days=self._n_days, days=days):
                 if self._is_raw_or_sidecar(listed_object.key):
                     yield listed_object
-        except S3_ERRORS as error:
-            raise as_rapid_error(error, kind="bucket", key=self.location.bucket) from error
 
     def list_newest(self) -> list[ListedObject]:
         """Return the raws and sidecars of the newest exposures, with a few requests even in a large bucket."""
-        try:
+        with s3_errors("bucket", self.location.bucket):
             return [entry for entry in list_newest_objects(self.location) if self._is_raw_or_sidecar(entry.key)]
-        except S3_ERRORS as error:
-            raise as_rapid_error(error, kind="bucket", key=self.location.bucket) from error
 
     @property
     def full_listing_interval_s(self) -> float:
@@ -349,7 +346,5 @@ def read_object(uri: str, *, length: int | None = None) -> bytes:
         Raised if its server is unavailable.
     """
     location = parse_object_uri(uri)
-    try:
+    with s3_errors("raw", uri):
         return fetch_object(location, location.path, length=length)
-    except S3_ERRORS as error:
-        raise as_rapid_error(error, kind="raw", key=uri) from error

@@ -95,7 +95,7 @@ def _list_newest_exposures(location: S3Location, prefixes: list[_ListingPrefix])
 def _find_raw_prefixes(location: S3Location) -> list[_ListingPrefix]:
     """Return the prefixes to list: first those without a day, then the day folders, newest first."""
     prefixes: list[_ListingPrefix] = []
-    parents = [f"{location.path}/" if location.path else ""]
+    parents = [location.prefix]
     for _ in range(MAX_FOLDER_DEPTH):
         children: list[str] = []
         for prefix in parents:

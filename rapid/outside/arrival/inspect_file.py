@@ -114,7 +114,7 @@ def inspect_file(path: str, *, kind: FileKind, camera: Camera | None) -> FileSna
             if kind is FileKind.RAW:
                 number = partial(number_by_file_time, Path(path), status)
                 header = read_numbered_header(_open_ranges(descriptor, status), number, uri=path, camera=camera)
-                fingerprint_text = header.fingerprint.to_text() if header.fingerprint else ""
+                fingerprint_text = header.fingerprint_text
             else:
                 sensors = read_sidecar(_open_ranges(descriptor, status))
         except RawError as error:

@@ -26,7 +26,7 @@ from rapid.outside.arrival.exposure_numbers import EnqueuedRawsReader, GuessedRa
 from rapid.outside.arrival.models import RawHeader
 from rapid.outside.arrival.newest_first import END_OF_DAY_SEQ_NUM, UNDATED, NewestFirstFileIterator, parse_time_key
 from rapid.outside.arrival.source import open_source
-from rapid.stores.products.s3 import S3_ERRORS, as_rapid_error, is_s3_uri, parse_store_url
+from rapid.stores.products.s3 import is_s3_uri, parse_store_url, s3_errors
 from rapid.stores.products.store import url_to_path
 
 MAX_FOLDER_DEPTH = 3
@@ -213,11 +213,9 @@ class RawListing:
 
     def _list_night_objects(self, url: str, day_obs: int) -> dict[str, str]:
         location, days = parse_store_url(url), sorted(map(int, _folder_days(day_obs)))
-        try:
+        with s3_errors("bucket", location.bucket):
             objects = list_all_objects(location, days=range(days[0], days[-1] + 1))
             return dict(sorted((location.uri(entry.key), entry.etag) for entry in objects))
-        except S3_ERRORS as error:
-            raise as_rapid_error(error, kind="bucket", key=location.bucket) from error
 
 
 def _require_folder(url: str) -> Path:

@@ -53,13 +53,18 @@ class RawHeader:
         """Whether its exposure id was assigned, because its header has no start time, or that of a master's input."""
         return split_stand_in_uri(self.uri)[1] is not None
 
+    @property
+    def fingerprint_text(self) -> str:
+        """Its fingerprint as it is stored; empty if it has none."""
+        return self.fingerprint.to_text() if self.fingerprint else ""
+
     def has_guessed_id(self, camera: Camera) -> bool:
         """Return whether its id comes from its start, or from a counter that may restart."""
         return has_id_from_time(self.info, camera) or has_guessed_counter(self.header, camera, parse_raw_name(self.uri))
 
     def make_version(self, uri: str) -> "RawVersion":
         """Return a version that has only its fingerprint, for a comparison of the content."""
-        return RawVersion(uri, 0, "", self.fingerprint.to_text() if self.fingerprint else "")
+        return RawVersion(uri, 0, "", self.fingerprint_text)
 
     def with_stand_in_id(self, day_obs: int, seq_num: int) -> "RawHeader":
         """Return the raw with an assigned observing day and sequence number, also in its URI and its parts."""

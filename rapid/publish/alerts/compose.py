@@ -13,6 +13,7 @@ import structlog
 
 from payloads.measured import as_finite_float
 from payloads.night.exposures import measured_transparency
+from payloads.verdict.verdict import capitalise
 from rapid.alerts.messages import Message, Status
 from rapid.base.runtime.threads import start_in_thread
 from rapid.base.text.checksums import sha256_hex
@@ -186,7 +187,7 @@ def _make_title(text: str) -> str:
     title = re.split(r"\.(?:\s|$)", collapse_whitespace(text))[0]
     if len(title) > MAX_TITLE_LENGTH:
         title = re.split(r"[:,;] | \(", re.sub(r"^\d+: ", "", title))[0]
-    title = title[:1].upper() + title[1:]
+    title = capitalise(title)
     return title if len(title) <= MAX_TITLE_LENGTH else f"{title[: MAX_TITLE_LENGTH - 1].rstrip()}…"
 
 

@@ -18,14 +18,13 @@ MEASURED_PLACEHOLDER = "measured"
 """Placeholder in a group of columns for the metrics that `rapid.definitions.metrics` assigns to it."""
 
 
-def load_catalogue(camera: str, base: str | None = None, file: Path | None = None) -> RubinTVConfig:
+def load_catalogue(camera: str, file: Path | None = None) -> RubinTVConfig:
     """Return the channels and columns of a camera.
 
     Parameters
     ----------
-    camera, base
-        The name of our camera, and of the camera from which it is derived. A camera that is not listed uses the entry of its
-        ``base``, or else the entry ``ANY``, under its own name in lower case.
+    camera
+        The name of our camera. One that is not listed uses the entry ``ANY``, under its own name in lower case.
     file
         A site's own YAML file, which replaces the packaged one.
 
@@ -40,10 +39,8 @@ def load_catalogue(camera: str, base: str | None = None, file: Path | None = Non
         raise ConfigurationError(name, "has no mapping 'cameras'")
     cameras: dict[str, Any] = document["cameras"]
     entry = cameras.get(camera)
-    if entry is None and base is not None and base in cameras:
-        entry = _rename_camera(cameras[base], camera)
-    if entry is None:
-        entry = _rename_camera(cameras["ANY"], camera) if "ANY" in cameras else None
+    if entry is None and "ANY" in cameras:
+        entry = _rename_camera(cameras["ANY"], camera)
     if entry is None:
         raise ConfigurationError(name, f"has no camera {camera!r} and none named ANY")
     if misreading := find_misreading(RubinTVConfig, entry):

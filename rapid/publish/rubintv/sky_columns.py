@@ -2,7 +2,6 @@
 
 import math
 from collections.abc import Mapping
-from datetime import timedelta
 from typing import Any
 
 import erfa
@@ -12,7 +11,7 @@ from rapid.base.runtime.numbers import wrap_to_180_deg
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.sky_position import Site
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
-from rapid.definitions.exposure.times import leap_seconds
+from rapid.definitions.exposure.times import tai_minus_utc
 from rapid.publish.pointing_offsets import COLUMN_BY_OFFSET
 
 SKY_SOURCES = frozenset(
@@ -31,7 +30,7 @@ def compute_sky_values(info: Mapping[str, Any], camera: Camera) -> dict[str, flo
     values: dict[str, float] = {}
     ra_deg, dec_deg, begin_tai = metadata.ra_deg, metadata.dec_deg, metadata.begin
     if begin_tai is not None and (camera.latitude_deg or camera.longitude_deg):
-        begin_utc = begin_tai - timedelta(seconds=leap_seconds(begin_tai))
+        begin_utc = begin_tai - tai_minus_utc(begin_tai)
         sidereal_deg = Site(camera.latitude_deg, camera.longitude_deg).sidereal_time_deg(begin_utc)
         values["sidereal_time_h"] = sidereal_deg % 360.0 / 15.0
         if ra_deg is not None:

@@ -65,6 +65,11 @@ class S3Location:
     profile: str | None = None
     proxy: str | None = None
 
+    @property
+    def prefix(self) -> str:
+        """The beginning of the keys below this location; empty for a whole bucket."""
+        return f"{self.path}/" if self.path else ""
+
     def uri(self, key: str) -> str:
         """Return the URI of an object in this bucket; it includes the server, so that it works in any process."""
         if self.endpoint_url is None:
@@ -273,7 +278,7 @@ class S3Store:
 
     def __init__(self, place: S3Location) -> None:
         self.place = place
-        self._prefix = f"{place.path}/" if place.path else ""
+        self._prefix = place.prefix
 
     @property
     def _s3(self) -> Any:

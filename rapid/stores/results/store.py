@@ -349,3 +349,8 @@ def summaries_by_exposure(summaries: Iterable[ExposureSummary]) -> dict[int, lis
     for summary in summaries:
         grouped.setdefault(summary.exposure, []).append(summary)
     return grouped
+
+
+def open_results_in(data_folder: Path) -> ResultsStore:
+    """Open the SQLite results store of a data folder, as `open_results` does."""
+    return open_results(str(data_folder / "results.sqlite"))

@@ -26,7 +26,7 @@ def read_workload(api_object: Any, kind: WorkloadKind) -> Workload:
         partition=(rolling_update.partition or 0) if rolling_update is not None else 0,
         generation=api_object.metadata.generation or 0,
         observed_generation=(status.observed_generation if status else 0) or 0,
-        revision=(getattr(status, "update_revision", "") if status else "") or "",
+        revision=getattr(status, "update_revision", "") or "",
         pools=settings.get("RAPID_POOLS", ""),
         pinned=settings.get("RAPID_PINNED", ""),
     )
@@ -36,8 +36,7 @@ def read_pod(api_object: Any) -> Pod:
     """Convert a pod."""
     labels = api_object.metadata.labels or {}
     status = api_object.status
-    container_statuses = list((status.container_statuses if status else None) or [])
-    container_statuses += list((status.init_container_statuses if status else None) or [])
+    container_statuses = [*(status.container_statuses or ()), *(status.init_container_statuses or ())] if status else []
     conditions = {condition.type: condition for condition in ((status.conditions if status else None) or [])}
     ready, disrupted = conditions.get("Ready"), conditions.get("DisruptionTarget")
     container = _find_rapid_container(api_object.spec.containers) if api_object.spec else None
@@ -74,10 +73,10 @@ def _find_rapid_container(containers: Any) -> Any:
 
 def _find_failure_reason(container_statuses: list[Any]) -> str:
     for state in container_statuses:
-        waiting = getattr(state.state, "waiting", None) if state.state else None
+        waiting = getattr(state.state, "waiting", None)
         if waiting is not None and waiting.reason not in {None, "ContainerCreating", "PodInitializing"}:
             return str(waiting.reason)
-        last_termination = getattr(state.last_state, "terminated", None) if state.last_state else None
+        last_termination = getattr(state.last_state, "terminated", None)
         if last_termination is not None and not state.ready:
             return str(last_termination.reason or f"exit status {last_termination.exit_code}")
     return ""

@@ -17,6 +17,7 @@ from rapid.definitions.exposure.arrival_stamp import ArrivalStamp
 from rapid.definitions.exposure.header_words import filter_to_band, parse_image_type
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
 from rapid.definitions.exposure.models import ImageType
+from rapid.definitions.exposure.sky_position import airmass_at
 from rapid.definitions.exposure.stored_metadata import StoredMetadata
 from rapid.definitions.exposure.times import tai_to_utc
 from rapid.definitions.metrics import metric_catalogue
@@ -124,7 +125,7 @@ def _make_info(exposure: int, values: Values) -> dict[str, Any]:
     if "airmass" in values:
         info["airmass"] = max(values["airmass"], 1.0)
     elif values.get("elevation_deg", 0.0) > 5.0:
-        info["airmass"] = 1.0 / math.sin(math.radians(min(values["elevation_deg"], 90.0)))
+        info["airmass"] = airmass_at(min(values["elevation_deg"], 90.0))
     if (begin := find_begin(values)) is not None:
         end = begin + timedelta(seconds=values.get("exposure_s", 0.0))
         info |= {"begin": begin.isoformat(timespec="milliseconds"), "end": end.isoformat(timespec="milliseconds")}

@@ -64,7 +64,7 @@ def make_recorder_settings(site: RoleSettings, folder: Path, url: str) -> RoleSe
 
 def _describe_tables(site: RoleSettings) -> dict[str, Any]:
     """Return the site's file of channels and columns, in which no row or cell depends on whether a plot was drawn."""
-    catalogue = load_catalogue(site.camera, None, site.publish_channels).model_dump(mode="json", exclude_defaults=True)
+    catalogue = load_catalogue(site.camera, site.publish_channels).model_dump(mode="json", exclude_defaults=True)
     cameras = [camera | {"rows": "all", "channels": {}} for camera in catalogue["cameras"]]
     entry = {"cameras": cameras, "consdb": catalogue.get("consdb") or site.camera.lower()}
     return {"columns": catalogue["columns"], "cameras": {site.camera: entry}}

@@ -329,7 +329,7 @@ def test_a_sites_own_table_is_checked(tmp_path, text, complaint):
     path.write_text(text)
 
     with pytest.raises(ConfigurationError, match=complaint):
-        load_catalogue("LSSTCam", None, path)
+        load_catalogue("LSSTCam", path)
 
 
 @pytest.mark.parametrize("name", ["_x", "@x"])

@@ -56,8 +56,8 @@ def test_other_formats():
 
 def test_the_sheet_shows_every_pattern_and_phase():
     camera = load_camera("LSSTComCam")
-    width, height = Image.open(BytesIO(plot_sheet(camera, {"mine": "0-3"}, dpi=30))).size
-    # 24 panels: what this camera has but raft, slot and vendor, four in two phases, and the saved one.
+    width, height = Image.open(BytesIO(plot_sheet(camera, dpi=30))).size
+    # 23 panels: what this camera has but raft, slot and vendor, four of them in two phases.
     assert (width, height) == (6 * 81, 4 * 93)
     single = load_camera("LATISS")
     assert plot_sheet(single, dpi=20)[:4] == b"\x89PNG"
