@@ -4,6 +4,7 @@ NumPy's functions spend most of their time on checks, and processing one image n
 """
 
 import math
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
@@ -25,6 +26,11 @@ def median(values: ArrayLike) -> float:
     if not n or math.isnan(ordered[-1]):  # NaN is sorted last
         return math.nan
     return float(ordered[(n - 1) // 2] / 2 + ordered[n // 2] / 2)
+
+
+def median_or_none(values: NDArray[Any] | Sequence[float]) -> float | None:
+    """Return the `median`, or None without any value, as for a metric that could not be measured."""
+    return median(values) if len(values) else None
 
 
 def robust_scatter(values: NDArray[Any], centre: float | None = None) -> float:

@@ -23,7 +23,7 @@ from payloads.isr.payload import Isr, IsrConfig
 from payloads.mask import CR, NOT_FOR_STATISTICS
 from payloads.measured import get_number
 from payloads.plugin import Frame
-from payloads.quantiles import median
+from payloads.quantiles import median_or_none
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Amp
 from rapid.definitions.exposure.models import ImageType
@@ -114,7 +114,7 @@ class BuildPtc:
                 "n_pairs": n_used,
                 "n_inputs": len(inputs),
                 "n_amps_fitted": len(gains),
-                "gain_median_electron_per_adu": median(gains) if gains else None,
+                "gain_median_electron_per_adu": median_or_none(gains),
             }
         )
 
@@ -162,7 +162,7 @@ class BuildPtc:
         read_noises_adu: list[float],
         table_columns: dict[str, list[float | str | bool]],
     ) -> None:
-        noise_adu = median(read_noises_adu) if read_noises_adu else None
+        noise_adu = median_or_none(read_noises_adu)
         # The variance of pairs includes the noise added by the overscan subtraction; the reported read noise does not.
         overscan_noise_factor = math.sqrt(overscan_variance_factor(amp))
         fit = fit_photon_transfer(

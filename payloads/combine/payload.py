@@ -34,7 +34,7 @@ from payloads.isr.steps import INVALID_PIXEL_PLANES
 from payloads.mask import BAD, NO_DATA
 from payloads.measured import as_finite_float, get_number
 from payloads.plugin import EXCLUDED, CalibPlane, Calibs, Frame
-from payloads.quantiles import median
+from payloads.quantiles import median, median_or_none
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.calib_kinds import calib_kind
 from rapid.definitions.exposure.calib_conditions import CalibConditions
@@ -170,7 +170,7 @@ class _BuildBase:
         temperatures_c = [temperature for temperature in inputs.temperatures_c if temperature is not None]
         changes = {
             "includes_bias": includes_bias,
-            "temperature_c": median(temperatures_c) if temperatures_c else None,
+            "temperature_c": median_or_none(temperatures_c),
         }
         if self.kind == "dark" and frame.camera.has_calibration_groups and not includes_bias:
             changes |= {"mixes_times": True, "dark_time_s": max(inputs.scales)}
@@ -287,7 +287,7 @@ class _BuildBase:
                 "n_inputs": stack.n_images,
                 f"calib_mean_{unit}": detector_statistics[1] if detector_statistics else None,
                 f"calib_stdev_{unit}": detector_statistics[2] if detector_statistics else None,
-                f"input_scatter_{unit}": median(valid_scatters) if valid_scatters else None,
+                f"input_scatter_{unit}": median_or_none(valid_scatters),
                 "input_level_mean_electron": float(np.mean(inputs.levels)),
                 "input_level_scatter_electron": float(np.std(inputs.levels)),
                 SERIES_SCATTER_METRIC: measure_series_scatter(self.kind, inputs.signatures),
@@ -430,7 +430,7 @@ class BuildFlat(_BuildBase):
         frame.metrics.update(
             n_inputs=stack.n_images,
             input_level_mean_electron=float(np.mean(inputs.levels)),
-            gain_pair_electron_per_adu=median(gains) if gains else None,
+            gain_pair_electron_per_adu=median_or_none(gains),
         )
 
     def _compute_scale(self, frame: Frame, level: float) -> float:

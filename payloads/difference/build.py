@@ -1,6 +1,5 @@
 """Make templates: resample calibrated images of one band onto sky tiles, and average them with transients clipped."""
 
-import math
 import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
@@ -19,6 +18,7 @@ from payloads.difference.template_file import Template, block_mean, encode_templ
 from payloads.difference.tiles import Tile, TileGeometry, make_tile_geometry
 from payloads.gaussian import SIGMA_TO_FWHM
 from payloads.mask import MASK_PLANES
+from payloads.measured import as_finite_float
 from payloads.quality.measure import measure_quality
 from payloads.quantiles import median
 from rapid.base.runtime.lru_cache import LruCache
@@ -294,4 +294,4 @@ def measure_stars(
     table = np.column_stack((ra, dec, measured.fluxes.flux[good]))
     table = table[np.argsort(-table[:, 2], kind="stable")]
     fwhm = SIGMA_TO_FWHM * median(stars.sigma_px[stars.is_psf]) * geometry.scale_arcsec
-    return table, fwhm if math.isfinite(fwhm) else None
+    return table, as_finite_float(fwhm)

@@ -265,7 +265,7 @@ def donut_metrics(measured: Donuts) -> dict[str, Metric]:
     metrics |= {
         "donut_diameter_px": quantiles.median(diameters),
         "donut_diameter_scatter_px": robust_scatter(diameters),
-        "donut_inner_diameter_px": quantiles.median(inner) if inner else None,
+        "donut_inner_diameter_px": quantiles.median_or_none(inner),
         "donut_e1": quantiles.median([donut.annulus.e1 for donut in donuts]),
         "donut_e2": quantiles.median([donut.annulus.e2 for donut in donuts]),
         "donut_flux_e": max(donut.flux_e for donut in donuts),

@@ -15,7 +15,7 @@ from payloads.focus.stamps import DonutFile, FittedDonut, to_fits
 from payloads.focus.wavefront import DonutStamp, WavefrontFit, bin_stamp, fit_wavefront, warm_up_fit
 from payloads.plugin import Frame, Metric, PayloadConfig, ProductFile
 from payloads.quality.bands import find_band
-from payloads.quantiles import median, robust_scatter
+from payloads.quantiles import median, median_or_none, robust_scatter
 from rapid.definitions.camera.geometry import detector_to_focal_plane, focal_plane_to_field_angle, rotate_to_focal_plane
 from rapid.definitions.camera.models import Camera, Detector
 from rapid.errors import PayloadError
@@ -193,5 +193,5 @@ def wavefront_metrics(fits: list[WavefrontFit]) -> dict[str, Metric]:
         [fit.fwhm_arcsec[0] for fit in fits],
         [fit.chi2_per_dof for fit in fits],
     )
-    metrics |= {key: median(column) if column else None for key, column in zip(keys, columns, strict=True)}
+    metrics |= {key: median_or_none(column) for key, column in zip(keys, columns, strict=True)}
     return metrics

@@ -73,12 +73,12 @@ def measure_amps(frame: Frame, inputs: IsrInputs, planes: IsrPlanes, excluded_am
         frame.metrics["n_excluded_amps"] = sum(name in excluded_amps for name in layout.names)
     frame.metrics.update(
         {
-            f"image_median_{unit}": quantiles.median(medians) if len(medians) else None,
-            f"image_stdev_{unit}": quantiles.median(stdevs) if len(stdevs) else None,
+            f"image_median_{unit}": quantiles.median_or_none(medians),
+            f"image_stdev_{unit}": quantiles.median_or_none(stdevs),
             "amp_median_scatter": float(np.std(medians) / abs(np.mean(medians)))
             if len(medians) and abs(np.mean(medians)) > 0
             else None,
-            "read_noise_median_electron": quantiles.median(read_noises) if len(read_noises) else None,
+            "read_noise_median_electron": quantiles.median_or_none(read_noises),
             "read_noise_max_electron": float(np.max(read_noises)) if len(read_noises) else None,
             "n_saturated": int(total_flag_counts[SAT_COUNT_INDEX]),
             "n_suspect": int(total_flag_counts[SUSPECT_COUNT_INDEX]),
@@ -95,7 +95,7 @@ def _measure_variance_level(variance: NDArray[np.float32]) -> float | None:
     row_step, column_step = (max(size // N_VARIANCE_SAMPLES, 1) for size in variance.shape)
     sample = variance[::row_step, ::column_step]
     finite = sample[np.isfinite(sample)]
-    return quantiles.median(finite) if len(finite) else None
+    return quantiles.median_or_none(finite)
 
 
 def _mask_saturated_amps(

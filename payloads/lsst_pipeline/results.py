@@ -1,7 +1,6 @@
 """Convert the outputs of PipelineTasks to metrics, tables and files."""
 
 import io
-import math
 import re
 from collections.abc import Mapping
 from dataclasses import asdict, is_dataclass
@@ -11,6 +10,7 @@ import numpy as np
 from astropy.io import fits
 
 from payloads.figures import encode_figure
+from payloads.measured import as_finite_float
 from payloads.plugin import Metric, ProductFile
 from rapid.errors import PayloadError
 
@@ -86,7 +86,7 @@ def _to_json_value(value: Any) -> Any:
     if isinstance(value, list | tuple):
         return [_to_json_value(item) for item in value]
     if isinstance(value, float):
-        return value if math.isfinite(value) else None
+        return as_finite_float(value)
     if isinstance(value, bytes):
         return value.decode(errors="replace")
     return value if value is None or isinstance(value, int | str | dict) else str(value)
@@ -114,7 +114,7 @@ def flatten(value: Mapping[str, Any], *, prefix: str) -> dict[str, Metric]:
         elif scalar is None or isinstance(scalar, bool | int | str):
             scalar_metrics[name] = scalar
         elif isinstance(scalar, float):
-            scalar_metrics[name] = scalar if math.isfinite(scalar) else None
+            scalar_metrics[name] = as_finite_float(scalar)
     return scalar_metrics
 
 

@@ -5,12 +5,12 @@ and notifies nobody twice. Rules on exposure summaries use the times of the expo
 so a night gives the same episodes at any speed of processing.
 """
 
-import math
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime, timedelta
 from itertools import groupby, takewhile
 from typing import Any, NamedTuple
 
+from payloads.measured import as_finite_float
 from payloads.verdict.verdict import recall_advice
 from rapid.alerts.episodes import Episode, find_unresolved
 from rapid.alerts.exposures import AlertExposure
@@ -340,7 +340,7 @@ def _make_reading(exposure: AlertExposure, value: Scalar) -> Reading:
 
 def _to_scalar(value: Any) -> Scalar:
     if isinstance(value, float):
-        return value if math.isfinite(value) else None
+        return as_finite_float(value)
     if value is None or isinstance(value, int):
         return value
     return one_line(str(value)[:MAX_VALUE_LENGTH].encode(errors="replace").decode())

@@ -8,6 +8,7 @@ from itertools import zip_longest
 from pathlib import Path
 from typing import Any, TypeVar
 
+from payloads.measured import as_finite_float
 from rapid.base.text.plurals import pluralize
 from replay.checking.causes import Difference, trace_differences
 from replay.checking.compare import CheckReport, MetricDifferences
@@ -194,7 +195,7 @@ def serialize_report(report: CheckReport) -> dict[str, Any]:
                 "n": len(entry.expected),
                 "n_outside": entry.n_outside,
                 # None if no difference was allowed.
-                "worst": entry.worst if math.isfinite(entry.worst) else None,
+                "worst": as_finite_float(entry.worst),
                 "median_before": statistics.median(entry.expected),
                 "median_after": statistics.median(entry.actual),
                 "median_change": statistics.median(

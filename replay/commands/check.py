@@ -1,13 +1,13 @@
 """`rapid replay check` and `rapid replay report`: compare the results of a night with the expected ones."""
 
 import json
-import math
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Annotated
 
 import typer
 
+from payloads.measured import as_finite_float
 from rapid.errors import RapidError
 
 if TYPE_CHECKING:
@@ -117,7 +117,7 @@ def _serialize(report: "CheckReport") -> dict[str, object]:
                 "kind": finding.kind.value,
                 "where": finding.where,
                 "message": finding.message,
-                "excess": finding.excess if math.isfinite(finding.excess) else None,
+                "excess": as_finite_float(finding.excess),
             }
             for finding in report.findings
         ],

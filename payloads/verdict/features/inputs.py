@@ -90,4 +90,4 @@ def read_gain(rows: Sequence[DetectorLike], camera: Camera) -> float | None:
 def finite_median(values: Array) -> float | None:
     """Return the median of the finite values; None if there are none."""
     finite = values[np.isfinite(values)]
-    return quantiles.median(finite) if len(finite) else None
+    return quantiles.median_or_none(finite)

@@ -5,11 +5,11 @@ page. So a row has only scalars, fold-outs (expandable cells with a flat table o
 """
 
 import contextlib
-import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from payloads.measured import as_finite_float
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_seq_num
@@ -92,7 +92,7 @@ def to_scalar(value: object, *, digits: int | None = None) -> FlatValue:
         return value
     if isinstance(value, float):
         shown = float(f"{value:.{digits}g}") if digits is not None else value
-        return shown if math.isfinite(shown) else None  # rounding up the largest float gives infinity
+        return as_finite_float(shown)  # rounding up the largest float gives infinity
     text = str(getattr(value, "value", value))
     # A lone surrogate cannot be written as UTF-8.
     text = text.encode("utf-8", "replace").decode("utf-8")

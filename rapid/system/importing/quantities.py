@@ -3,7 +3,6 @@
 The name of a quantity includes its unit. Besides those in `QUANTITIES`, every listed metric is one.
 """
 
-import math
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import UTC, datetime, timedelta, tzinfo
@@ -12,6 +11,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
 
+from payloads.measured import as_finite_float
 from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.site_files import normalize_column, split_unit
@@ -63,7 +63,7 @@ def read_number(cell: object) -> float | None:
         number = float(cell)  # type: ignore[arg-type]  # any other type is caught
     except (TypeError, ValueError):
         raise ValueError("is not a number") from None
-    return number if math.isfinite(number) else None
+    return as_finite_float(number)
 
 
 def read_integer(cell: object) -> int:
