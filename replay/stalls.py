@@ -14,6 +14,7 @@ from typing import NamedTuple, TypeVar
 
 import psutil
 
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.runtime.stack_dumps import STACK_SIGNAL
 from rapid.errors import RapidError
 from rapid.system.supervisor import Supervisor
@@ -112,7 +113,7 @@ def locate_roles(supervisor: Supervisor) -> list[str]:
             role = psutil.Process(pids[name])
             for process in with_progress((role, *role.children())):
                 places += [f"{name} {place}" for place in _locate_threads(process, supervisor.get_log_path(name))]
-    return list(dict.fromkeys(places))
+    return drop_repeats(places)
 
 
 def _locate_threads(process: psutil.Process, log: Path) -> Iterator[str]:

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from payloads.night.digest import NightDigest
 from payloads.night.graded import ReportedExposure
 from payloads.verdict.verdict import Judgement
+from rapid.base.runtime.iterables import group_by
 
 MAX_PICTURES = 59
 """Maximum number of rejects with a picture. With the comparison they fill whole rows, and the report can still be mailed."""
@@ -17,9 +18,7 @@ MAX_LISTED = 10
 def sample_rejects(digest: NightDigest, limit: int) -> list[ReportedExposure]:
     """Return the rejects in time order. If they are too many, the causes share the limit, each spread over the night."""
     rejects = digest.rejects
-    by_cause: dict[str, list[ReportedExposure]] = {}
-    for reject in rejects:
-        by_cause.setdefault(reject.cause, []).append(reject)
+    by_cause = group_by(rejects, lambda reject: reject.cause)
     chosen: set[int] = set()
     for index, members in enumerate(sorted(by_cause.values(), key=len)):
         share = min((limit - len(chosen)) // (len(by_cause) - index), len(members))

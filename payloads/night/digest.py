@@ -16,6 +16,7 @@ from payloads.night.targets import FOCUS_ROW, UNNAMED_ROW, TargetTime, add_up_ta
 from payloads.night.totals import Night
 from payloads.night.wording import format_duration, format_fwhm, format_percent, join_with_and, uncapitalise
 from payloads.verdict.verdict import CauseKind, Judgement
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.models import Camera
 
@@ -113,7 +114,7 @@ def _describe_yield(digest: NightDigest) -> str:
     fruitful = [row for row in digest.targets if row.good_minutes and row.target != FOCUS_ROW]
     good_time = ""
     if fruitful:
-        names = list(dict.fromkeys(row.target for row in fruitful))
+        names = drop_repeats(row.target for row in fruitful)
         subject = pluralize(len(names), "program" if digest.is_survey else "target")
         if len(names) <= MAX_NAMED:
             subject = join_with_and([name for name in names if name != UNNAMED_ROW]) if UNNAMED_ROW not in names else ""

@@ -10,6 +10,7 @@ from payloads.night.models import ReportModel
 from payloads.night.totals import DEGRADED_GRADES, CauseLabel, Night
 from payloads.night.wording import uncapitalise
 from payloads.verdict.verdict import Cause, CauseKind, Judgement
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.names import short_name_exposure
 
@@ -118,10 +119,10 @@ def _list_causes(exposure: NightExposure, night: Night[NightExposure]) -> list[C
     if night.get_grade(exposure) in DEGRADED_GRADES:
         # Skip causes that are only remarks and do not affect the image, such as an inconsistent header.
         harmful = (cause for cause in causes if _is_harmful(cause))
-        return list(dict.fromkeys([night.find_main_cause(exposure), *map(_label, harmful)]))
+        return drop_repeats([night.find_main_cause(exposure), *map(_label, harmful)])
     is_good = exposure.verdict is not None and exposure.verdict.judgement is Judgement.GOOD
     costly = (cause for cause in causes if is_good and (cause.cost or 0.0) >= MIN_EFFECTIVE_TIME_LOSS)
-    return list(dict.fromkeys(map(_label, costly)))
+    return drop_repeats(map(_label, costly))
 
 
 def _is_harmful(cause: Cause) -> bool:

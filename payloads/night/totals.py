@@ -11,6 +11,7 @@ from payloads.night.exposures import NightExposure, get_exposure_time, get_filte
 from payloads.night.models import LostTime
 from payloads.night.wording import join_with_and, uncapitalise
 from payloads.verdict.verdict import Judgement, Verdict, capitalise
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.definitions.exposure.models import ImageType
 
 DEFOCUSED_IMAGE_TYPES = frozenset({ImageType.FOCUS.value, ImageType.CWFS.value})
@@ -40,7 +41,7 @@ def summarise_reason(verdict: Verdict, *, with_numbers: bool = True) -> str:
     """
     is_short = not with_numbers and verdict.causes_to_correct
     reason = f"{verdict.causes_to_correct[0].text}." if is_short else verdict.undated_reason
-    further = list(dict.fromkeys(uncapitalise(cause.title) for cause in verdict.further_causes))
+    further = drop_repeats(uncapitalise(cause.title) for cause in verdict.further_causes)
     return capitalise(reason) + (f" Also {join_with_and(further)}." if further else "")
 
 

@@ -13,6 +13,7 @@ from typing import Any
 import structlog
 
 from rapid.base.runtime.backoff import backoff_delay
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.runtime.numbers import clamp
 from rapid.base.runtime.outage import Outage
 from rapid.definitions.camera.models import Camera
@@ -127,7 +128,7 @@ class ButlerSource:
                     if unreadable_uris:
                         # Retry unreadable files separately, so that they do not delay the others.
                         log.warning("raws cannot be read at present", n=len(unreadable_uris), uri=unreadable_uris[0])
-                        uris_to_retry = list(dict.fromkeys([*uris_to_retry, *unreadable_uris]))
+                        uris_to_retry = drop_repeats([*uris_to_retry, *unreadable_uris])
                         n_failed_reads = n_failed_reads + 1 if is_retry else 1
                         retry_at = loop.time() + backoff_delay(n_failed_reads, INITIAL_BACKOFF_S, MAX_BACKOFF_S)
                 except (StoreError, ConfigurationError) as error:

@@ -6,6 +6,7 @@ from datetime import datetime
 from pydantic import Field
 
 from payloads.verdict.verdict import Check, Judgement
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.text.tables import format_csv
 from rapid.documents import FrozenModel, from_attributes
 from rapid.judging.hindsight import Hindsight
@@ -77,7 +78,7 @@ def verdicts_as_csv(overrides: Iterable[ObserverVerdict]) -> str:
     """Return observers' verdicts as CSV, with a column for each measured number and one for its limit."""
     overrides = list(overrides)
     fields = [name for name in ObserverVerdict.model_fields if name != "checks"]
-    requirements = list(dict.fromkeys(check.requirement for override in overrides for check in override.checks))
+    requirements = drop_repeats(check.requirement for override in overrides for check in override.checks)
     rows = (
         override.model_dump(mode="json")
         | {check.requirement: check.value for check in override.checks}

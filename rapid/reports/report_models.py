@@ -9,6 +9,7 @@ from payloads.night.models import CalibVerdict, Count, Efficiency, ReportModel, 
 from payloads.night.story import Chapter
 from payloads.night.wording import format_night_title, join_with_and
 from payloads.verdict.verdict import Judgement
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.text.plurals import pluralize
 from rapid.reports.corrections import ObserverVerdict
 from rapid.reports.handover import Handover
@@ -130,9 +131,7 @@ class NightReport(NightDigest):
         rejected = (
             calib for calib in self.calibrations if calib.status == "rejected" and calib.outcome not in {"pass", "warn"}
         )
-        if names := list(
-            dict.fromkeys(f"{exposure.kind} {exposure.physical_filter or ''}".strip() for exposure in rejected)
-        ):
+        if names := drop_repeats(f"{exposure.kind} {exposure.physical_filter or ''}".strip() for exposure in rejected):
             warnings.append(f"The master {join_with_and(names)} failed the verification.")
         if n_incomplete := self.n_failed + self.n_partial:
             warnings.append(f"Results are missing for {pluralize(n_incomplete, 'exposure')}.")

@@ -12,6 +12,7 @@ import structlog
 from pydantic import TypeAdapter, ValidationError
 
 from rapid.base.http.health import HealthChecks, make_health_app, serve_app
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.text.known_names import find_misspelled
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error
@@ -201,7 +202,7 @@ def read_queue_load(job_queue: JobQueue, policy: ScalingPolicy) -> QueueLoad:
     recent = job_queue.recent(N_RECENT_BATCHES)
     pools = set(policy.pools)
     queues = [queue for queue in status.queues if queue.pool in pools]
-    pipelines = list(dict.fromkeys(key.pipeline for key in recent)) or [""]
+    pipelines = drop_repeats(key.pipeline for key in recent) or [""]
     loads = {pool: [job_queue.get_load(pool, pipeline) for pipeline in pipelines] for pool in policy.pools}
     # Use the slowest pipeline: one worker too many is better than a late exposure.
     job_times = [load.job_s for pool_loads in loads.values() for load in pool_loads if load.job_s is not None]

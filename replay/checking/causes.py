@@ -5,6 +5,7 @@ import statistics
 from collections.abc import Iterable
 from dataclasses import dataclass
 
+from rapid.base.runtime.iterables import group_by
 from rapid.definitions.metrics import split_metric_name
 from replay.checking.findings import Finding, FindingKind, Stage
 
@@ -39,9 +40,7 @@ class Difference:
 
 def trace_differences(findings: Iterable[Finding]) -> list[list[Difference]]:
     """Return a list for each kind of difference, from the earliest stage on. Each begins with its most telling one."""
-    by_stage: dict[Stage, list[Finding]] = {}
-    for finding in findings:
-        by_stage.setdefault(finding.stage, []).append(finding)
+    by_stage = group_by(findings, lambda finding: finding.stage)
 
     kinds: dict[object, list[Difference]] = {}
     known: set[str] = set()
@@ -74,9 +73,7 @@ def _name_quantity(finding: Finding) -> str:
 
 
 def _merge(findings: list[Finding]) -> list[Difference]:
-    by_quantity: dict[tuple[FindingKind, str], list[Finding]] = {}
-    for finding in findings:
-        by_quantity.setdefault((finding.kind, _name_quantity(finding)), []).append(finding)
+    by_quantity = group_by(findings, lambda finding: (finding.kind, _name_quantity(finding)))
 
     # Destinations give a quantity different names, but the same values.
     merged: dict[object, Difference] = {}

@@ -4,6 +4,7 @@ from typing import Annotated, Any, Literal
 
 from pydantic import AfterValidator, Field
 
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.documents import FrozenModel
 from rapid.stores.results.models import CalibRecord
 
@@ -81,4 +82,4 @@ class NightInputs(FrozenModel):
     def list_files(self) -> list[InputFile]:
         """Return all files, including those of the raws, each once."""
         raw_files = [raw.file for by_detector in self.raws.values() for raw in by_detector.values()]
-        return list(dict.fromkeys([*self.files, *raw_files]))
+        return drop_repeats([*self.files, *raw_files])

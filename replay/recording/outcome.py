@@ -3,6 +3,7 @@
 import math
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
+from rapid.base.runtime.iterables import group_by
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.stores.results.models import UNSETTLED, DetectorResult, DetectorState, ExposureSummary, Scalar
 from rapid.stores.results.store import ResultsStore
@@ -25,9 +26,7 @@ def round_for_recording(value: Scalar) -> Scalar:
 
 def result_tables(results: Iterable[DetectorResult]) -> Iterator[ResultTable]:
     """Yield the results of one exposure as a table for each pipeline and run."""
-    by_batch: dict[tuple[str, str], list[DetectorResult]] = {}
-    for result in results:
-        by_batch.setdefault((result.run, result.pipeline), []).append(result)
+    by_batch = group_by(results, lambda result: (result.run, result.pipeline))
     for (run, pipeline), batch_results in sorted(by_batch.items()):
         rows = sorted(batch_results, key=lambda result: result.detector)
         names = sorted({name for row in rows for name in row.metrics})
@@ -57,9 +56,7 @@ def condense_summaries(
     failed
         Run, pipeline and detector of jobs that failed permanently.
     """
-    by_batch: dict[tuple[str, str], list[ExposureSummary]] = {}
-    for summary in versions:
-        by_batch.setdefault((summary.run, summary.pipeline), []).append(summary)
+    by_batch = group_by(versions, lambda summary: (summary.run, summary.pipeline))
     for _, batch_versions in sorted(by_batch.items()):
         newest = max(batch_versions, key=lambda summary: summary.version)
         # The first version with as many detectors as the newest one; later versions do not count for the latency.

@@ -12,6 +12,7 @@ from typing import Any
 
 from pydantic import ValidationError
 
+from rapid.base.runtime.iterables import group_by
 from rapid.board.control.models import ControlState
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import RequestState
@@ -240,9 +241,9 @@ class Recorder:
         for sensors in collected.sensors:
             at_s = round(max(to_queue_time_s(sensors.at_s) - begin_s, 0.0), 3)
             yield SidecarEvent(at_s=at_s, exposure=sensors.exposure, detectors=sensors.detectors)
-        by_exposure: dict[int, list[RecordedRaw]] = {}
-        for raw in sorted(collected.raws, key=lambda raw: (raw.at_s, raw.detector)):
-            by_exposure.setdefault(raw.exposure, []).append(raw)
+        by_exposure = group_by(
+            sorted(collected.raws, key=lambda raw: (raw.at_s, raw.detector)), lambda raw: raw.exposure
+        )
         for exposure, raws in by_exposure.items():
             first_s = to_queue_time_s(raws[0].at_s)
             yield RawsEvent(

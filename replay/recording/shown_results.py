@@ -13,6 +13,7 @@ import numpy as np
 from payloads.verdict.verdict import Verdict
 from rapid.alerts.past import try_rules
 from rapid.alerts.rules import SystemValue
+from rapid.base.runtime.iterables import group_by
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError
@@ -174,9 +175,7 @@ def _list_alerts(summaries: Sequence[ExposureSummary], camera: Camera, settings:
     The stored alerts depend on the speed of the night, and on the age of its data.
     """
     rules = read_alerts(settings).alerts
-    nights: dict[int, list[ExposureSummary]] = {}
-    for summary in summaries:
-        nights.setdefault(summary.day_obs, []).append(summary)
+    nights = group_by(summaries, lambda summary: summary.day_obs)
 
     for day_obs, night in nights.items():
         with open_results("sqlite://") as no_history:

@@ -2,6 +2,8 @@
 
 import re
 
+from rapid.base.runtime.iterables import drop_repeats
+
 _SEPARATOR = re.compile(r"\s*,\s*(?=/|[a-z][a-z0-9+]*://)")
 
 
@@ -13,4 +15,4 @@ def split_locations(text: str) -> list[str]:
     >>> split_locations("s3://science/LSSTCam, s3://corners,/data/M31, M33")
     ['s3://science/LSSTCam', 's3://corners', '/data/M31, M33']
     """
-    return list(dict.fromkeys(filter(None, _SEPARATOR.split(text))))
+    return drop_repeats(filter(None, _SEPARATOR.split(text)))

@@ -8,6 +8,7 @@ from collections.abc import Mapping
 
 from pydantic import Field
 
+from rapid.base.runtime.iterables import group_by
 from rapid.board.campaign.plan import CampaignExposure, Listing, choose_exposures, list_night_exposures
 from rapid.board.campaign.records import check_run
 from rapid.board.requests.archive import RequestArchive
@@ -70,9 +71,9 @@ def find_missing_results(
     """
     check_run(RequestArchive(results.engine), results, camera.name, run)
     run_exposures = _list_run_exposures(day_obs, results, camera, listing, run)
-    summaries: dict[int, list[ExposureSummary]] = {}
-    for summary in load_compact_exposure_summaries(results, camera.name, day_obs, run=run):
-        summaries.setdefault(summary.exposure, []).append(summary)
+    summaries = group_by(
+        load_compact_exposure_summaries(results, camera.name, day_obs, run=run), lambda summary: summary.exposure
+    )
     quarantined = {
         (record.exposure, record.detector): record.reason
         for record in results.quarantined(camera.name, limit=None, day_obs=day_obs)

@@ -11,6 +11,7 @@ from payloads.verification.decide import VerificationTarget, combine_detector_re
 from payloads.verification.layout import detector_layout, exposure_layout
 from payloads.verification.models import ExposureVerification, Outcome, Subject, Verification
 from payloads.verification.thresholds import load_thresholds
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.board.requests.calib_actions import CalibAction, CalibStatus
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.pipeline.store import is_calib_build_pipeline
@@ -114,7 +115,7 @@ def reject_calibs(
 def _check_ids_and_reason(
     results: ResultsStore, camera: str, calib_ids: Iterable[str], *, reason: str, state: CalibState
 ) -> list[str]:
-    unique_ids = list(dict.fromkeys(calib_ids))
+    unique_ids = drop_repeats(calib_ids)
     for calib_id in unique_ids:
         results.calib(camera, calib_id)
         if not reason.strip():
@@ -236,7 +237,7 @@ def act_on_calibs(
     thresholds: Path | None = None,
 ) -> list[CalibStatus]:
     """Apply an action to calibs, and return their new status."""
-    unique_ids = list(dict.fromkeys(calib_ids))
+    unique_ids = drop_repeats(calib_ids)
     if action == "verify":
         verify_calibs(results, camera, unique_ids, thresholds=thresholds)
     elif action == "certify":

@@ -16,6 +16,7 @@ from payloads.raw.camera_mosaic import find_mosaic, list_detector_keys
 from payloads.raw.camera_samples import SampleRaw, choose_samples, merged_header, read_header_values, read_image_type
 from payloads.raw.known_instruments import find_instrument
 from payloads.raw.segments import image_shape
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.guesses import WRITTEN_MARKER, find_guesses
 from rapid.definitions.camera.models import CAMERA_NAME, Camera
@@ -301,7 +302,7 @@ def _choose_unused_name(instrument: str, folder: Path) -> str:
 
 def _list_guessed_lines(text: str) -> list[str]:
     lines = text.splitlines()
-    return list(dict.fromkeys(lines[guess.line - 1].strip() for guess in find_guesses(text)))
+    return drop_repeats(lines[guess.line - 1].strip() for guess in find_guesses(text))
 
 
 def choose_raws(raws: Sequence[Path]) -> list[Path]:
@@ -331,7 +332,7 @@ def choose_raws(raws: Sequence[Path]) -> list[Path]:
             samples.append((path, structure))
     usual_mode_samples, other_mode_paths = choose_samples(samples)
     of_each_ccd = [path for path, _ in mosaic.files.values()] if mosaic else []
-    return list(dict.fromkeys([path for path, _ in usual_mode_samples] + other_mode_paths + of_each_ccd))
+    return drop_repeats([path for path, _ in usual_mode_samples] + other_mode_paths + of_each_ccd)
 
 
 def explain_read_failure(camera: Path, raws: Sequence[Path]) -> str | None:

@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from payloads.night.contact_sheet import list_pictured
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.cli.judge.nights import read_nights
 from rapid.cli.output_files import write_output
 from rapid.definitions.camera.models import Camera
@@ -81,7 +82,7 @@ def write_report(
     ]
     nights[-1] = replace(nights[-1], report=nights[-1].report.model_copy(update={"quarantined": unused}))
     if path is None:
-        cameras = "+".join(list(dict.fromkeys(night.report.camera for night in nights))[:3])
+        cameras = "+".join(drop_repeats(night.report.camera for night in nights)[:3])
         days = "-".join(dict.fromkeys(str(night.report.day_obs) for night in (nights[0], nights[-1])))
         path = Path(re.sub(r"[^\w+.-]", "_", f"{cameras}_{days}_report.html"))
     with contextlib.suppress(OSError):  # writing reports the error

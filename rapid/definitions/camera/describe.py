@@ -2,9 +2,10 @@
 
 from typing import Any
 
+from rapid.base.runtime.iterables import group_by
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.geometry import corners_mm, extent_mm
-from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
+from rapid.definitions.camera.models import Camera, DetectorPurpose
 
 
 def camera_to_json(camera: Camera) -> dict[str, Any]:
@@ -26,9 +27,7 @@ def describe(camera: Camera) -> str:
     >>> print(describe(load_camera("LATISS")).splitlines()[0])
     LATISS: 1 detector, 1 raft, 16 amplifiers
     """
-    rafts: dict[str, list[Detector]] = {}
-    for detector in camera.detectors:
-        rafts.setdefault(detector.raft, []).append(detector)
+    rafts = group_by(camera.detectors, lambda detector: detector.raft)
     n_amps = sum(len(detector.amps) for detector in camera.detectors)
     x_min, x_max, y_min, y_max = extent_mm(camera)
     lines = [

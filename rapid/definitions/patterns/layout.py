@@ -12,6 +12,7 @@ from itertools import pairwise
 from math import floor
 from statistics import median
 
+from rapid.base.runtime.iterables import group_by
 from rapid.base.runtime.lru_cache import LruCache
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 
@@ -264,9 +265,7 @@ def _group_by_name(pairs: Iterable[tuple[str, int]]) -> dict[str, frozenset[int]
 def _make_layout(camera: Camera) -> FocalPlaneLayout:
     detectors = camera.detectors
     science = [d for d in detectors if d.purpose is DetectorPurpose.SCIENCE] or list(detectors)
-    rafts: dict[str, list[Detector]] = {}
-    for detector in science:
-        rafts.setdefault(detector.raft, []).append(detector)
+    rafts = group_by(science, lambda detector: detector.raft)
     return FocalPlaneLayout(
         camera=camera,
         science=frozenset(d.id for d in science),

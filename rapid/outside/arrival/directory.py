@@ -31,6 +31,7 @@ from watchdog.observers import Observer
 from watchdog.observers.api import BaseObserver
 
 from rapid.base.runtime.backoff import backoff_delay, wait_for_event
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.runtime.progress import Progress, Stage
 from rapid.base.runtime.tasks import cancel
 from rapid.definitions.camera.models import Camera
@@ -346,7 +347,7 @@ class _DirectoryWatcher:
                 paths.append(path)
         if len(paths) < self._batch_size:
             paths += self._finder.take(self._batch_size - len(paths))
-        return list(dict.fromkeys(paths))
+        return drop_repeats(paths)
 
     def _inspect_all(self, paths: list[str]) -> list[tuple[str, FileSnapshot | None]]:
         snapshots = list((self._readers.map if self._is_on_network else map)(self._inspect, paths))

@@ -11,6 +11,7 @@ from functools import lru_cache
 from pathlib import Path
 
 from rapid.base.runtime.atomic_files import write_atomically
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.runtime.mappings import drop_keys
 from rapid.definitions.exposure.ignored_folders import is_ignored_folder
 from rapid.errors import RefusedError
@@ -78,7 +79,7 @@ def _name_links(files: Sequence[str], *, is_flat: bool) -> list[tuple[str, str]]
     """Return the name and the target of each link. In a flat folder, which stackers need, subfolders become prefixes."""
     if remote := next((file for file in files if not Path(file).is_file()), None):
         raise RefusedError(f"{remote} is not a local file; nothing is linked")
-    targets = list(dict.fromkeys(Path(file).absolute() for file in files))
+    targets = drop_repeats(Path(file).absolute() for file in files)
     has_duplicate_names = len({target.name for target in targets}) < len(targets)
     root = os.path.commonpath(targets) if has_duplicate_names else None
     names = (("_" if is_flat else os.sep).join(one.relative_to(root or one.parent).parts) for one in targets)

@@ -8,6 +8,7 @@ from typing import Any
 
 import structlog
 
+from rapid.base.runtime.iterables import drop_repeats, group_by
 from rapid.definitions.camera.models import Camera
 from rapid.errors import ConfigurationError, RapidError
 from rapid.outside.butler.certified_calibs import (
@@ -88,9 +89,7 @@ class CalibFollower:
         """
         records = self._results.calibs(self._camera.name, state=None)
         imported = [record for record in records if record.is_from_observatory and record.retired_at is None]
-        known: dict[str, list[CalibRecord]] = {}
-        for record in imported:
-            known.setdefault(record.butler_dataset or "", []).append(record)
+        known = group_by(imported, lambda record: record.butler_dataset or "")
 
         selections: dict[datetime, tuple[list[CertifiedCalib], list[CalibRecord]]] = {}
         butler = open_reader(self._repository)
@@ -113,7 +112,7 @@ class CalibFollower:
             close_butler(butler)
 
         changed += self._follow_selections(selections)
-        return list(dict.fromkeys(record.calib_id for record in changed))
+        return drop_repeats(record.calib_id for record in changed)
 
     def _follow_ends(self, certified: Sequence[CertifiedCalib], known: _RecordsByNote) -> list[CalibRecord]:
         """Extend or shorten the validities of imported calibs, and return the calibs that have changed."""

@@ -12,6 +12,7 @@ from typing import Any
 import sqlalchemy as sa
 from pydantic import Field
 
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.text.stored_records import read_record
 from rapid.documents import FrozenModel
 from rapid.stores.exclusions.decide import check_reason
@@ -138,7 +139,7 @@ class BadExposureStore(SoftDeleteStore):
             Raised if all of them are excluded already.
         """
         reason = check_reason(reason)
-        exposure_ids = list(dict.fromkeys(exposures))
+        exposure_ids = drop_repeats(exposures)
         if not exposure_ids:
             raise ExclusionError("exposures", "names no exposure")
         if len(exposure_ids) > MAX_EXPOSURES:

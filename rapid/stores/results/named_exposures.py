@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from datetime import UTC, date, datetime, timedelta
 from pathlib import Path, PurePath
 
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.identifier_parsing import parse_day
 from rapid.definitions.exposure.names import has_real_seq_num, name_exposure, strip_raw_ending
@@ -80,7 +81,7 @@ def _choose_nights(nights: Sequence[int], text: str) -> list[int]:
     """Return the nights to search: that of a date in the name, and the recent ones. A night in the future comes last."""
     newest = last_night(nights, now=datetime.now(UTC)) or 0
     recent = sorted(nights, key=lambda day_obs: (day_obs > newest, -day_obs))[:MAX_NIGHTS_SEARCHED]
-    return list(dict.fromkeys([*_find_nights_of_dates(nights, text), *recent]))
+    return drop_repeats([*_find_nights_of_dates(nights, text), *recent])
 
 
 def _find_nights_of_dates(nights: Sequence[int], text: str) -> Iterator[int]:

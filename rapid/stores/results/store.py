@@ -13,6 +13,7 @@ from typing import Any
 import sqlalchemy as sa
 
 from payloads.verdict.verdict import Verdict
+from rapid.base.runtime.iterables import group_by
 from rapid.base.runtime.store_probe import ping_folder
 from rapid.definitions.exposure.ids import first_id_of_series
 from rapid.errors import LeaseLostError
@@ -345,10 +346,7 @@ def open_results(url: str, *, with_imported: bool = False) -> ResultsStore:
 
 def summaries_by_exposure(summaries: Iterable[ExposureSummary]) -> dict[int, list[ExposureSummary]]:
     """Return summaries grouped by exposure, in the same order."""
-    grouped: dict[int, list[ExposureSummary]] = {}
-    for summary in summaries:
-        grouped.setdefault(summary.exposure, []).append(summary)
-    return grouped
+    return group_by(summaries, lambda summary: summary.exposure)
 
 
 def open_results_in(data_folder: Path) -> ResultsStore:

@@ -4,8 +4,6 @@ One row has one metric of every channel (amplifier or whole detector) for one ex
 hundred rows. For a single detector the database returns only its slice of each row.
 """
 
-from typing import Any
-
 import numpy as np
 import sqlalchemy as sa
 
@@ -22,6 +20,7 @@ from payloads.trend.models import (
     SeriesKey,
     SeriesSummary,
 )
+from rapid.base.runtime.iterables import group_by
 from rapid.definitions.metrics import find_unit
 from rapid.stores.results.sql import match_values
 from rapid.stores.results.trend_schema import trend_series, trend_values
@@ -153,9 +152,7 @@ class TrendStore(TrendUpdater):
             .where(_VALUES.series.in_(list(keys)), _VALUES.day_obs.between(first_day, last_day))
             .order_by(_VALUES.series, _VALUES.day_obs, _VALUES.exposure)
         )
-        rows: dict[int, list[sa.Row[Any]]] = {}
-        for row in self._fetch(statement):
-            rows.setdefault(row.series, []).append(row)
+        rows = group_by(self._fetch(statement), lambda row: row.series)
         histories = []
         for series, key in keys.items():
             series_rows = rows.get(series, [])

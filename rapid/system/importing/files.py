@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 import yaml
 
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.text.site_files import read_table, read_text
 from rapid.errors import ConfigurationError
 
@@ -54,7 +55,7 @@ def list_table_files(paths: Iterable[Path], warn: Callable[[str], None]) -> list
         if not found:
             raise ConfigurationError(str(path), "has no CSV, ECSV or Parquet file")
         files += found
-    return list(dict.fromkeys(files))
+    return drop_repeats(files)
 
 
 def open_table(path: Path, *, known_columns: Collection[str]) -> Table:
@@ -82,7 +83,7 @@ def open_table(path: Path, *, known_columns: Collection[str]) -> Table:
 def _open_csv(path: Path, known_columns: Collection[str]) -> Table:
     expected_header = "two known columns; name them with --column QUANTITY=COLUMN"
     rows = read_table(path, columns=known_columns, max_bytes=MAX_TEXT_BYTES, expected_header=expected_header)
-    columns = list(dict.fromkeys(column for row in rows for column in row))
+    columns = drop_repeats(column for row in rows for column in row)
     # A row of data has a number, at least in its id or its time.
     has_units = len(rows) > 1 and not any(re.match(r"[-+.]?\d|\w+_\d{8}_", cell) for cell in rows[0].values())
     units = {name: re.sub(r"^[\[(](.*)[\])]$", r"\1", unit) for name, unit in rows.pop(0).items()} if has_units else {}

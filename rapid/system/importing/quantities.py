@@ -12,6 +12,7 @@ from itertools import islice
 from typing import Any, NamedTuple
 
 from payloads.measured import as_finite_float
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.base.runtime.mappings import drop_keys
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.site_files import normalize_column, split_unit
@@ -416,9 +417,7 @@ class RowReader:
 
     def __init__(self, matches: Sequence[ColumnMatch]) -> None:
         self._matches = matches
-        self.columns = list(
-            dict.fromkeys(name for match in matches for name in (match.column, match.day_column) if name)
-        )
+        self.columns = drop_repeats(name for match in matches for name in (match.column, match.day_column) if name)
         self.quantities = {match.quantity for match in matches}
         self.has_time_scale = any(match.has_time_scale for match in matches)
 

@@ -7,6 +7,7 @@ from datetime import datetime
 from functools import cached_property
 from pathlib import Path
 
+from rapid.base.runtime.iterables import drop_repeats
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.detector_files import split_uri
 from rapid.definitions.exposure.ids import N_SEQ_NUMS, chronological_key
@@ -77,7 +78,7 @@ class FileExposure:
     @property
     def files(self) -> list[Path]:
         """Its readable files."""
-        return list(dict.fromkeys(self.paths[raw.uri] for raw in self.raws.values()))
+        return drop_repeats(self.paths[raw.uri] for raw in self.raws.values())
 
     @property
     def time_order(self) -> tuple[int, datetime, int]:
