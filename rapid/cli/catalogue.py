@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from rapid.base.runtime.field_errors import attribute_to_field
 from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson
 from rapid.cli.output import print_json
@@ -49,7 +50,7 @@ def make(
     for band, magnitudes in stars.magnitudes.items():
         if n_missing := int(np.isnan(magnitudes).sum()):
             print(f"{band}: {n_missing} of {len(magnitudes)} stars have no magnitude")
-    try:
+    with attribute_to_field("table", ConfigurationError):
         n_tiles = write_catalogue(
             into,
             stars.ra_deg,
@@ -60,8 +61,6 @@ def make(
             made_on=datetime.now(UTC).date(),
             source=table.name,
         )
-    except ValueError as error:
-        raise ConfigurationError("table", str(error)) from error
     print(f"wrote {pluralize(len(stars.ra_deg), 'star')} in {pluralize(n_tiles, 'tile')} to {into}")
 
 

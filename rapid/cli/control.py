@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 import typer
 import yaml
 
+from rapid.base.runtime.field_errors import attribute_to_field
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.typed_values import find_misreading
@@ -135,10 +136,8 @@ def _parse_exposure_ids(path: str, text: str, stores: Stores) -> list[int]:
         raise ConfigurationError(path, "+= and -= can only be used with the field `guaranteed`")
     exposure_ids: list[int] = []
     for item in resolve_exposures(filter(None, map(str.strip, text.split(","))), stores):
-        try:
+        with attribute_to_field(path, ConfigurationError):
             first, last = parse_exposures(item)
-        except ValueError as error:
-            raise ConfigurationError(path, str(error)) from error
         if last - first >= MAX_GUARANTEED_EXPOSURES:
             raise ConfigurationError(path, f"{item[:64]} has more than {MAX_GUARANTEED_EXPOSURES} exposures")
         exposure_ids += range(first, last + 1)

@@ -8,6 +8,7 @@ from payloads.calib_packing import PackedCalib, pack_calib
 from payloads.isr.gains import list_applied_gains
 from payloads.measured import as_finite_float
 from payloads.plugin import EXCLUDED, CalibPlane, Frame
+from rapid.base.runtime.field_errors import attribute_to_field
 from rapid.base.text.people import name_person
 from rapid.definitions.calib_admission import COMPARED_KINDS, Admission, Standing
 from rapid.definitions.calib_kinds import calib_kind
@@ -123,10 +124,8 @@ def _pack(frame: Frame, pipeline: Pipeline) -> PackedCalib:
     """Return the stored form of a calib, and free the frame's planes, because the verification calibrates another image."""
     if frame.image is None or pipeline.builds is None:
         raise PayloadError(f"pipeline {pipeline.name} built nothing", pipeline=pipeline.name)
-    try:
+    with attribute_to_field("image", ConfigurationError):
         calib = pack_calib(pipeline.builds, frame.image, frame.variance, frame.counts)
-    except ValueError as error:
-        raise ConfigurationError("image", str(error)) from error
     frame.image = frame.variance = frame.counts = frame.mask = None
     return calib
 

@@ -20,6 +20,7 @@ from typing import Annotated, Any, Literal, Self, get_args
 
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, TypeAdapter, ValidationError, model_validator
 
+from rapid.base.runtime.field_errors import attribute_to_field
 from rapid.definitions.exposure.identifier_parsing import find_detectors
 from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.documents import FrozenModel
@@ -323,10 +324,8 @@ def list_faults(recording: Recording) -> list[tuple[float, Fault]]:
             continue
         fault = parse_fault(event.fault)
         if isinstance(fault, _RawFault):
-            try:
+            with attribute_to_field(f"fault {fault.kind}: detectors", ConfigurationError):
                 names = [detector.name for name in fault.detectors for detector in find_detectors(name, camera)]
-            except ValueError as error:
-                raise ConfigurationError(f"fault {fault.kind}: detectors", str(error)) from None
             fault = fault.model_copy(update={"detectors": tuple(dict.fromkeys(names))})
         faults.append((event.at_s, fault))
     return faults

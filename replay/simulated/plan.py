@@ -15,6 +15,7 @@ from typing import Annotated, Any, Literal
 from pydantic import Field, ValidationError
 
 from payloads.focus.optics import OPTICS_BY_CAMERA
+from rapid.base.runtime.field_errors import attribute_to_field
 from rapid.base.text.site_files import read_yaml
 from rapid.base.text.validation_errors import describe_file_error, locate_first_error
 from rapid.definitions.camera.geometry import extent_mm
@@ -355,10 +356,8 @@ def _resolve_amps(field: str, causes: InjectedCauses, camera: Camera) -> Injecte
 
 def _resolve_detectors(field: str, names: Iterable[int | str], camera: Camera) -> tuple[int, ...]:
     """Return the ids of the detectors that a plan names. Naming one twice is an error."""
-    try:
+    with attribute_to_field(field, ConfigurationError):
         detector_ids = [detector.id for name in names for detector in find_detectors(name, camera)]
-    except ValueError as error:
-        raise ConfigurationError(field, str(error)) from None
     duplicates = [detector_id for index, detector_id in enumerate(detector_ids) if detector_id in detector_ids[:index]]
     if duplicates:
         raise ConfigurationError(field, f"detector {duplicates[0]} is listed twice")

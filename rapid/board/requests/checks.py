@@ -11,6 +11,7 @@ from pydantic import ValidationError
 
 from payloads.analyses import analysis_names
 from payloads.verdict.requirements import Requirements, read_request_entries
+from rapid.base.runtime.field_errors import attribute_to_field
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.typed_values import find_misreading
 from rapid.base.text.validation_errors import locate_first_error
@@ -62,10 +63,8 @@ def resolve_detectors(
         return frozenset(selected)
     chosen: set[int] = set()
     for index, item in enumerate(detectors if isinstance(detectors, list | tuple) else ()):
-        try:
+        with attribute_to_field(f"detectors.{index}", BadRequestError):
             chosen |= {detector.id for detector in find_detectors(item, camera)}
-        except ValueError as error:
-            raise BadRequestError(f"detectors.{index}", str(error)) from None
     return frozenset(chosen)
 
 
@@ -116,10 +115,8 @@ def _check_last_step_setting(pipeline: Pipeline, pipeline_settings: Mapping[str,
 def _check_requirements(spec: RequestSpec) -> None:
     if isinstance(spec.requirements, dict):
         for name, limit in spec.requirements.items():
-            try:
+            with attribute_to_field(f"requirements.{name.value}", BadRequestError):
                 name.check_limit(limit)
-            except ValueError as error:
-                raise BadRequestError(f"requirements.{name.value}", str(error)) from error
         return
 
     try:
@@ -147,10 +144,8 @@ def _check_selection(spec: RequestSpec) -> None:
             raise BadRequestError("select.campaign.where", str(error)) from None
     for field, exposure_ids in ids_by_field.items():
         for exposure_id in exposure_ids:
-            try:
+            with attribute_to_field(field, BadRequestError):
                 check_exposure_id(exposure_id)
-            except ValueError as error:
-                raise BadRequestError(field, str(error)) from None
 
 
 def _check_analysis(analysis: str, config: Mapping[str, Mapping[str, Any]]) -> None:

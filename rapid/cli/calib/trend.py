@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
+from rapid.base.runtime.field_errors import attribute_to_field
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.cli.options import AsJson
@@ -56,10 +57,8 @@ def parse_day_or_age(text: str, option: str) -> int:
 
 def parse_detector(camera: Camera, text: str) -> int:
     """Return the id of a detector given by number or name. Raise `ConfigurationError` if there is none."""
-    try:
+    with attribute_to_field("--detector", ConfigurationError):
         return find_detector(text, camera).id
-    except ValueError as error:
-        raise ConfigurationError("--detector", str(error)) from None
 
 
 def _format_alarms(alarms: "list[Alarm]") -> list[str]:

@@ -6,6 +6,7 @@ from typing import Annotated
 
 import typer
 
+from rapid.base.runtime.field_errors import attribute_to_field
 from rapid.base.text.plurals import pluralize
 from rapid.cli.exposure_names import EXPOSURES_HELP, resolve_exposures
 from rapid.cli.stores import LiveStores, Stores, whoami
@@ -73,7 +74,5 @@ def grade(
 def _read_ranges(texts: list[str], stores: Stores) -> list[tuple[int, int]]:
     from rapid.definitions.exposure.identifier_parsing import parse_exposures
 
-    try:
+    with attribute_to_field("exposures", BadRequestError):
         return [parse_exposures(text) for text in resolve_exposures(texts, stores)]
-    except ValueError as error:
-        raise BadRequestError("exposures", str(error)) from None

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
+from rapid.base.runtime.field_errors import attribute_to_field
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.header_values import EARLIEST_DATE, LATEST_DATE
 from rapid.definitions.exposure.identifier_parsing import find_detector, find_detectors
@@ -178,10 +179,8 @@ def parse_targets(texts: Sequence[str | int], camera: Camera) -> list[ExclusionT
 
 def _parse_target(text: str, camera: Camera) -> list[ExclusionTarget]:
     detector_text, slash, amp_text = text.partition("/")
-    try:
+    with attribute_to_field("targets", ExclusionError):
         detectors = [find_detector(detector_text, camera)] if slash else find_detectors(detector_text, camera)
-    except ValueError as error:
-        raise ExclusionError("targets", str(error)) from None
     if not slash:
         return [
             ExclusionTarget(detector=detector_match.id, detector_name=detector_match.name)

@@ -13,6 +13,7 @@ from typing import NamedTuple
 import sqlalchemy as sa
 from pydantic import Field
 
+from rapid.base.runtime.field_errors import attribute_to_field
 from rapid.base.text.stored_records import read_record
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs
 from rapid.definitions.metrics import check_metric, metric_catalogue
@@ -157,10 +158,8 @@ class RuleStore(SoftDeleteStore):
     def _check_metrics(self, camera: str, rule: MetricRule) -> None:
         """Refuse a misspelt metric name: one that is close, but not equal, to a listed or recently measured metric."""
         for name in rule.metrics:
-            try:
+            with attribute_to_field("expression", ExclusionError):
                 check_metric(name)
-            except ValueError as error:
-                raise ExclusionError("expression", str(error)) from None
         columns = schema.detector_result.c
         statement = sa.select(cast_to_text(columns.document)).where(
             columns.camera == camera, columns.pipeline.in_(INPUT_PIPELINES)
