@@ -16,6 +16,7 @@ from payloads.isr.calib_difference import CalibDifference
 from payloads.isr.inputs import IsrInputs
 from payloads.isr.pixel_sample import Sample, SampledCalibs, SampleGrid, measure_median
 from payloads.plugin import CalibPlane, CalibsWithAlternatives, Frame
+from rapid.base.text.name_lists import join_reasons
 from rapid.definitions.calib_admission import COMPARED_KINDS, find_level_tolerance_e
 from rapid.definitions.exposure.calib_conditions import DARK_DOUBLING_C
 from rapid.definitions.exposure.calib_trials import REFUSED_METRIC, CalibTrials
@@ -203,7 +204,7 @@ class CalibReview:
         }
         for name, reasons in lists.items():
             if reasons:
-                frame.metrics[name] = "; ".join(f"{calib_id}: {reason}" for calib_id, reason in reasons.items())
+                frame.metrics[name] = join_reasons(reasons)
 
 
 def _is_newer(calib: CalibPlane, other: CalibPlane) -> bool:

@@ -5,6 +5,7 @@ from typing import Protocol
 
 from payloads.night.exposures import NightExposure, get_filter
 from payloads.night.models import CalibVerdict
+from rapid.base.runtime.mappings import get_text
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.exposure.names import name_exposure
 
@@ -39,7 +40,7 @@ def summarize_calib_exposures(summaries: Iterable[NightExposure]) -> list[CalibV
         outcome = summary.metrics.get("verify_outcome")
         outcome_name = str(outcome) if outcome else None
         if outcome_name == "fail":
-            failures = [part.strip() for part in str(summary.metrics.get("verify_failures") or "").split(",")]
+            failures = [part.strip() for part in get_text(summary.metrics, "verify_failures").split(",")]
             report_rows.append(
                 CalibVerdict(
                     subject="exposure",

@@ -9,6 +9,7 @@ from payloads.verdict.header_claims import judge_experiment
 from payloads.verdict.models import Cause, CauseKind, Evidence
 from payloads.verdict.verdict import Judgement, NotMeasured, Verdict
 from payloads.verification.explanations import blames_electronics
+from rapid.base.runtime.mappings import get_text
 from rapid.base.text.plurals import pluralize
 from rapid.definitions.camera.purposes import Purpose
 
@@ -40,7 +41,7 @@ def judge_verification(
 ) -> Verdict:
     """Return the verdict on a calibration exposure from its verification."""
     judgement = GRADE_BY_OUTCOME.get(str(metrics["verify_outcome"]), Judgement.CANNOT_TELL)
-    if judgement is not Judgement.BAD and (change := str(metrics.get("calib_change") or "")):
+    if judgement is not Judgement.BAD and (change := get_text(metrics, "calib_change")):
         advice = ACTION_BY_VARIANT["unconfirmed"]
         count = Evidence(what="CCDs whose master is unconfirmed", value=metrics.get("n_unconfirmed_calibs") or 1)
         cause = Cause(
@@ -54,14 +55,14 @@ def judge_verification(
     if judgement is Judgement.GOOD:
         return Verdict(judgement=judgement)
     # Summaries of earlier releases have none of these.
-    finding, action, test = (str(metrics.get(f"verify_{name}") or "") for name in ("finding", "action", "cause"))
+    finding, action, test = (get_text(metrics, f"verify_{name}") for name in ("finding", "action", "cause"))
     if purpose.is_experiment:
         return judge_experiment(f"a {purpose.value.replace('_', ' ')}", finding)
     if judgement is Judgement.CANNOT_TELL:
         not_measured = NotMeasured(code="verification", what="Verification", why="a required test had no value")
         reason = "The verification is incomplete." + (f" {finding}." if finding else "")
         return Verdict(judgement=judgement, reason=reason, not_measured=(not_measured,))
-    failures, warnings = (str(metrics.get(name) or "") for name in ("verify_failures", "verify_warnings"))
+    failures, warnings = (get_text(metrics, name) for name in ("verify_failures", "verify_warnings"))
     n_failed, n_amps = metrics.get("verify_n_failed_amps") or 0, metrics.get("verify_n_amps") or 0
     variant = "warning"
     if judgement is Judgement.BAD:

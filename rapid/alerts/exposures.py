@@ -12,6 +12,7 @@ from payloads.verdict.verdict import Action, Judgement
 from rapid.alerts.blind_spots import GRADE, find_blind_spots
 from rapid.alerts.cause_groups import find_group, find_main_group, names_dead_amps
 from rapid.alerts.rhythm import MIN_PAUSE_S, RHYTHM_WINDOW, AnnouncedVisit, Beat, find_cadence_s, find_overdue_time
+from rapid.base.runtime.mappings import get_text
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.arrival_stamp import ArrivalStamp, find_newest_exposure
@@ -160,7 +161,7 @@ class AlertExposure:
     @cached_property
     def failed_amps(self) -> frozenset[str]:
         """The amplifiers that have failed the verification of a calibration, if they explain all of its failures."""
-        failures = str(self.values.get("verify_failures") or "").split(", ")
+        failures = get_text(self.values, "verify_failures").split(", ")
         places = {tuple(failure.split()[:-1]) for failure in failures}
         amps = {place for place in places if len(place) == 2 and place[1] != "DET"}
         detectors = {(detector, "DET") for detector, _ in amps}

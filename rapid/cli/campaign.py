@@ -213,7 +213,7 @@ def report_missing(
     with Stores(camera, data=data, raws=raws) as stores:
         settings, camera_definition, results = stores.settings, stores.camera, stores.results
         raw_listing = open_listing(settings.raws, camera_definition, ingest_run=settings.ingest_run, results=results)
-        stored_nights = frozenset(day for day, _ in results.nights(camera_definition.name))
+        stored_nights = frozenset(results.list_days(camera_definition.name))
         reports = [
             find_missing_results(day, results=results, camera=camera_definition, listing=raw_listing, run=run)
             for day in read_nights(night, stored_nights)
@@ -256,7 +256,7 @@ def compare(
     from replay.checking.tolerances import Tolerance, Tolerances, load_tolerances
 
     camera_definition, results = stores.camera, stores.results
-    stored_nights = frozenset(day for day, _ in results.nights(camera_definition.name))
+    stored_nights = frozenset(results.list_days(camera_definition.name))
     archive = RequestArchive(results.engine)
     nights = (
         read_nights(night, stored_nights)

@@ -47,6 +47,7 @@ from payloads.guider.pictures import draw_guiding
 from payloads.kernel import watch_compilations
 from payloads.spectrum.plot import plot_spectrum
 from rapid.base.runtime.line_process import serve_lines
+from rapid.base.runtime.mappings import get_text
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.camera.readout_modes import camera_in_mode
 from rapid.definitions.camera.store import load_camera
@@ -128,7 +129,7 @@ class PlotMaker:
         self, camera: Camera, summary: ExposureSummary, psf_map: PsfMap, results: Sequence[DetectorResult]
     ) -> Iterator[tuple[str, str, bytes]]:
         exposure_name = f"{summary.day_obs} {short_name_exposure(summary.exposure, summary.info)}"
-        description = " ".join(str(summary.info.get(key) or "") for key in ("physical_filter", "object_name")).strip()
+        description = " ".join(get_text(summary.info, key) for key in ("physical_filter", "object_name")).strip()
         detector_count_text = (
             f"{summary.n_finished}/{summary.n_expected}" if summary.n_finished < summary.n_expected else ""
         )

@@ -68,7 +68,7 @@ class Corrections:
                 continue  # It has been corrected itself.
             if relation is not RawRelation.DUPLICATE:
                 self._watch(earlier, exposure, raw_key)
-            fingerprint_text = original.make_version(earlier.uri).fingerprint_text
+            fingerprint_text = original.fingerprint_text
             self._exposures.add(raw, content=replace(earlier, fingerprint_text=fingerprint_text))
 
     async def withdraw_former_ids(

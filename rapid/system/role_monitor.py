@@ -13,6 +13,7 @@ from rapid.base.runtime.progress import Stage, StageReport, list_reports
 from rapid.base.runtime.reply_timeout import reply_timeout
 from rapid.base.runtime.store_probe import StoreProbe
 from rapid.base.runtime.threads import start_in_thread
+from rapid.base.text.name_lists import join_reasons
 from rapid.board.health.findings import MIN_FAILING_S, Finding, is_fault, list_findings
 from rapid.board.health.oddities import list_failures
 from rapid.board.health.reports import (
@@ -90,7 +91,7 @@ class RoleMonitor:
         except StoreError as error:
             reasons |= {} if is_not_permitted(error) else {Store.REDIS: error.message}
         if reasons:
-            raise StoreError("; ".join(f"{name}: {reason}" for name, reason in reasons.items()))
+            raise StoreError(join_reasons(reasons))
 
     async def run(self) -> None:
         """Report until cancelled."""

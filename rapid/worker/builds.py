@@ -6,6 +6,7 @@ from functools import partial
 
 from payloads.plugin import EXCLUDED, CalibsWithReplacement, Frame
 from rapid.base.runtime.mappings import drop_keys
+from rapid.base.text.name_lists import join_reasons
 from rapid.definitions.calib_kinds import GAINS
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import exposure_id_to_day_obs, exposure_id_to_seq_num
@@ -178,7 +179,7 @@ def _check_is_alike(info: ExposureInfo, *, newest: ExposureInfo) -> None:
 
 
 def _describe_skipped(reasons: Mapping[int, str]) -> str:
-    return "; ".join(f"{exposure_id}: {reason}" for exposure_id, reason in reasons.items())[:MAX_REASONS_LENGTH]
+    return join_reasons(reasons)[:MAX_REASONS_LENGTH]
 
 
 def _describe_inputs(run: PipelineRun, inputs: BuildInputs) -> DetectorResult:

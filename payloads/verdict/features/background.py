@@ -10,7 +10,7 @@ from payloads import quantiles
 from payloads.measured import get_number
 from payloads.verdict.features.areas import MIN_USABLE_DEPTH
 from payloads.verdict.features.inputs import DetectorLike, finite_median, is_sky_level_known, read_column
-from payloads.verdict.features.models import Background, BackgroundStructure, Estimate, ExposureSetup
+from payloads.verdict.features.models import Background, BackgroundStructure, Estimate, ExposureSetup, round_estimate
 from payloads.verdict.sky_model import predict_moon_ratio
 from rapid.definitions.camera.models import Camera
 
@@ -80,7 +80,7 @@ def _fit_gradient(rows: Sequence[DetectorLike], camera: Camera) -> Estimate | No
         return None
     change = 2 * float(np.hypot(x, y).max()) * math.hypot(solution[1], solution[2])
     error = 2 * float((levels - design_matrix @ solution).std()) / math.sqrt(len(levels))
-    return Estimate(value=round(change / median, 4), error=round(error / median, 4))
+    return round_estimate(change / median, error / median)
 
 
 def _measure_structure(rows: Sequence[DetectorLike]) -> BackgroundStructure | None:

@@ -8,7 +8,7 @@ import math
 from dataclasses import replace
 
 from payloads.verdict.contributions import AuxiliaryMeasurements, FwhmContribution, FwhmContributions
-from payloads.verdict.features.models import BlurBudget, Estimate, FocusOffset, MotionSource
+from payloads.verdict.features.models import BlurBudget, Estimate, FocusOffset, MotionSource, round_estimate
 from payloads.verdict.formatting import axis_ratio
 
 MIN_AREA_FRACTION = 0.06
@@ -207,4 +207,4 @@ def _is_detected(contribution: FwhmContribution, contributions: FwhmContribution
 
 
 def _to_estimate(contribution: FwhmContribution) -> Estimate:
-    return Estimate(value=round(contribution.fwhm_arcsec, 4), error=round(contribution.error_arcsec, 4))
+    return round_estimate(contribution.fwhm_arcsec, contribution.error_arcsec)

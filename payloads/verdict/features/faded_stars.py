@@ -8,7 +8,7 @@ import numpy as np
 
 from payloads.quality.area_grid import Array
 from payloads.quantiles import median, percentiles
-from payloads.verdict.features.models import Estimate, FadedStars
+from payloads.verdict.features.models import FadedStars, round_estimate
 
 MIN_STARS = 4
 MIN_FADING_MAG, MIN_FADING_SIGMA = 0.1, 2.5
@@ -47,7 +47,7 @@ def find_faded_stars(fading_mag: Array, error_mag: Array) -> FadedStars | None:
     has_faded = excess_mag > np.maximum(MIN_FADING_SIGMA * error_mag, MIN_FADING_MAG)
     loss = np.sum(1.0 - 10.0 ** (-0.8 * excess_mag[has_faded])) / len(fading_mag)
     return FadedStars(
-        loss=Estimate(value=round(float(loss), 4), error=round(FADED_COUNT_SIGMA / len(fading_mag), 4)),
+        loss=round_estimate(float(loss), FADED_COUNT_SIGMA / len(fading_mag)),
         n_faded=int(np.count_nonzero(has_faded)),
         n_compared=len(fading_mag),
     )

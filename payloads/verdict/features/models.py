@@ -54,6 +54,11 @@ class Estimate(StoredRecord):
     error: float = 0.0
 
 
+def round_estimate(value: float, error: float) -> Estimate:
+    """Return an estimate with the four decimals that are stored."""
+    return Estimate(value=round(value, 4), error=round(error, 4))
+
+
 class MotionSource(StrEnum):
     """What telemetry says about the motion of the image."""
 

@@ -15,7 +15,7 @@ from payloads.quantiles import median
 from payloads.verdict.features.areas import MIN_VIGNETTED_FLUX
 from payloads.verdict.features.faded_stars import find_faded_stars
 from payloads.verdict.features.inputs import DetectorLike, ReferenceExposure, finite_median, read_column
-from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, ExposureSetup, Photometry, Psf
+from payloads.verdict.features.models import CATALOGUE_SYSTEM, Estimate, ExposureSetup, Photometry, Psf, round_estimate
 from payloads.verdict.features.reference import StarComparison
 from payloads.verdict.features.star_matching import MIN_STARS_TO_RECOGNISE
 from payloads.verdict.features.units import convert_features
@@ -97,7 +97,7 @@ def measure_against_catalogue(rows: Sequence[DetectorLike]) -> FluxMeasurement:
         error = max(error, (finite_median(read_column(rows, "zero_point_error_mag")) or 0.0) / math.sqrt(len(dimming)))
         photometry = Photometry(
             system=CATALOGUE_SYSTEM,
-            dimming_mag=_rounded_estimate(median(dimming), error),
+            dimming_mag=round_estimate(median(dimming), error),
             range_mag=_measure_extinction_range(rows),
         )
     notes = [str(note) for row in rows if (note := row.metrics.get("calibration_note"))]
@@ -199,7 +199,7 @@ def tie_to_reference(
         errors.append(UNCERTAIN_PSF_ERROR_MAG)
     if not setup.has_similar_exposure_time(earlier.setup) or setup.corrections != earlier.setup.corrections:
         errors.append(SHUTTER_ERROR_MAG)
-    return Photometry(system=reference_photometry.system, dimming_mag=_rounded_estimate(value, math.hypot(*errors)))
+    return Photometry(system=reference_photometry.system, dimming_mag=round_estimate(value, math.hypot(*errors)))
 
 
 def _expects_same_stars(setup: ExposureSetup, info: Mapping[str, Any], reference: ReferenceExposure) -> bool:
@@ -245,7 +245,3 @@ def _measure_extinction_range(rows: Sequence[DetectorLike]) -> tuple[float, floa
         return 0.0, 0.0
     low, high = np.percentile(dimming, (10, 90)) - (finite_median(dimming) or 0.0)
     return round(float(low), 3), round(float(high), 3)
-
-
-def _rounded_estimate(value: float, error: float) -> Estimate:
-    return Estimate(value=round(value, 4), error=round(error, 4))

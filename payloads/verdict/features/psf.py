@@ -11,7 +11,7 @@ from payloads.measured import get_number
 from payloads.verdict.contributions import AuxiliaryMeasurements, FieldShapes, GuideStar
 from payloads.verdict.features.blur_budget import TRAIL_ELLIPTICITY, interpret_fit, split_elongation
 from payloads.verdict.features.inputs import DetectorLike, finite_median, read_column
-from payloads.verdict.features.models import BlurBudget, Estimate, ExposureSetup, Psf, Sources
+from payloads.verdict.features.models import BlurBudget, Estimate, ExposureSetup, Psf, Sources, round_estimate
 from payloads.verdict.features.photometry import FluxMeasurement
 from payloads.verdict.features.quorum import Consensus, is_notable_part
 from payloads.verdict.features.rotation import measure_arcs
@@ -93,7 +93,7 @@ def measure_psf(metrics: Mapping[str, Any], rows: Sequence[DetectorLike], setup:
         kurtosis=kurtosis if fwhm_px >= MIN_KURTOSIS_PX else None,
         half_flux_radius_arcsec=get_number(metrics, "psf_hfr_arcsec_median"),
         halo=None if halo is None or n_stars < MIN_RELIABLE_STARS else Estimate(value=halo, error=halo_error or 0.0),
-        asymmetry=Estimate(value=round(asymmetry, 4), error=round(error_factor * STAR_SCATTER["asymmetry"], 4))
+        asymmetry=round_estimate(asymmetry, error_factor * STAR_SCATTER["asymmetry"])
         if asymmetry is not None and fwhm_px >= MIN_KURTOSIS_PX and has_optical_design(setup.camera)
         else None,
     )

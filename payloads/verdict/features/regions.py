@@ -7,7 +7,7 @@ import numpy as np
 
 from payloads.quality.area_grid import ARE_AREAS_ADJACENT, Array
 from payloads.verdict.features.areas import AreaFactors, AreaMeasurements, Mask
-from payloads.verdict.features.models import Estimate, Region, RegionKind
+from payloads.verdict.features.models import Region, RegionKind, round_estimate
 from rapid.definitions.camera.models import Camera
 
 MIN_LOSS = 0.005
@@ -93,7 +93,7 @@ def _make_region(kind: RegionKind, loss: Array, unusable: float, areas: AreaMeas
     names = [camera.by_id[int(number)].name for number in areas.detector[is_affected.any(axis=1)]]
     place = _describe_position(areas, loss)
     return Region(
-        loss=Estimate(value=round(mean_loss, 4), error=round(error, 4)),
+        loss=round_estimate(mean_loss, error),
         extent=round(float(is_affected.mean()), 4),
         unusable=round(unusable, 4),
         place=f"on {' and '.join(names)}" if len(names) <= 2 < len(areas.detector) else place,

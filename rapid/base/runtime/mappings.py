@@ -1,4 +1,4 @@
-"""Take parts of a mapping. Each function returns a new dictionary, in the order of the mapping."""
+"""Take parts of a mapping. A dictionary that is returned is new, and has the order of the mapping."""
 
 from collections.abc import Container, Mapping
 from typing import TypeVar
@@ -38,3 +38,14 @@ def drop_none(mapping: Mapping[K, V | None]) -> dict[K, V]:
     {'n_stars': 0}
     """
     return {key: value for key, value in mapping.items() if value is not None}
+
+
+def get_text(mapping: Mapping[str, object], key: str) -> str:
+    """Return a value as text. The text is empty if the value is missing or false.
+
+    Examples
+    --------
+    >>> [get_text({"note": "clouds", "band": None}, key) for key in ("note", "band", "target")]
+    ['clouds', '', '']
+    """
+    return str(mapping.get(key) or "")

@@ -1,6 +1,7 @@
-"""Write lists that may be too long to show."""
+"""Write lists of names in one line."""
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
+from typing import Any
 
 
 def join_first(names: Iterable[object], limit: int, *, separator: str = ", ") -> str:
@@ -15,3 +16,14 @@ def join_first(names: Iterable[object], limit: int, *, separator: str = ", ") ->
     shown = separator.join(texts[:limit])
     n_omitted = len(texts) - limit
     return f"{shown} and {n_omitted} more" if n_omitted > 0 else shown
+
+
+def join_reasons(reasons: Mapping[Any, object]) -> str:
+    """Return names with their reasons, in one line.
+
+    Examples
+    --------
+    >>> join_reasons({"head": "no heartbeat", "gather": "stopped"})
+    'head: no heartbeat; gather: stopped'
+    """
+    return "; ".join(f"{name}: {reason}" for name, reason in reasons.items())

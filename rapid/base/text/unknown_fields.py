@@ -1,7 +1,7 @@
 """Suggest a field in place of a misspelled one. The client for scripts uses this, so it needs only pydantic."""
 
 from collections.abc import Sequence
-from typing import Any, get_args
+from typing import Any, TypeGuard, get_args
 
 from pydantic import BaseModel
 
@@ -35,6 +35,11 @@ def _list_fields_at(model: type[BaseModel] | None, location: Sequence[int | str]
 
 def _find_models(annotation: Any) -> list[type[BaseModel]]:
     """Return the models in an annotation like ``tuple[Threshold, ...] | None``."""
-    if isinstance(annotation, type) and issubclass(annotation, BaseModel):
+    if is_model_class(annotation):
         return [annotation]
     return [model for argument in get_args(annotation) for model in _find_models(argument)]
+
+
+def is_model_class(annotation: object) -> TypeGuard[type[BaseModel]]:
+    """Return whether an annotation is the class of a model."""
+    return isinstance(annotation, type) and issubclass(annotation, BaseModel)

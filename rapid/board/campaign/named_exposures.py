@@ -89,7 +89,7 @@ class ExposureLookup:
     def _find_nearest(self, exposure: int, night_exposures: frozenset[int]) -> int | None:
         """Return the nearest exposure of its night, or of the nearest night; None if there is no night."""
         if not night_exposures:
-            days = [day_obs for day_obs, _ in self._results.nights(self._camera.name)]
+            days = self._results.list_days(self._camera.name)
             if not days:
                 return None
             nearest_day = min(days, key=lambda day: abs(day - exposure_id_to_day_obs(exposure)))

@@ -122,7 +122,7 @@ def choose_exposures(
         Raised for a night without data and for an empty selection; the message names the field.
     """
     rule = read_rule(select)
-    nights = select_nights(select, frozenset(day for day, _ in results.nights(camera)))
+    nights = select_nights(select, frozenset(results.list_days(camera)))
     candidates: list[CampaignExposure] = []
     for day_obs in nights:
         candidates += list_night_exposures(day_obs, results=results, camera=camera, listing=listing, run=select.of)

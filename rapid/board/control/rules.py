@@ -11,6 +11,7 @@ from typing import Any
 from pydantic import BaseModel, ValidationError
 
 from rapid.base.text.known_names import find_closest
+from rapid.base.text.unknown_fields import is_model_class
 from rapid.board.control.models import ControlState, SheddingPolicy
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.ids import has_plausible_date
@@ -188,7 +189,7 @@ def _check_values(patch: Mapping[str, Any], model: type[BaseModel] | None, path:
         if value is None and not is_known:
             raise _make_unknown_field_error(f"{path}{name}".split("."))
         annotation = None if model is None or name not in model.model_fields else model.model_fields[name].annotation
-        nested_model = annotation if isinstance(annotation, type) and issubclass(annotation, BaseModel) else None
+        nested_model = annotation if is_model_class(annotation) else None
         if isinstance(value, Mapping) and (nested_model is not None or model is not None):
             _check_values(value, nested_model, f"{path}{name}.")
         elif annotation is not bool and any(
@@ -219,7 +220,7 @@ def _list_fields_at(parents: list[str]) -> list[str]:
     for parent in parents:
         field = model.model_fields.get(parent)
         annotation = field.annotation if field is not None else None
-        if not (isinstance(annotation, type) and issubclass(annotation, BaseModel)):
+        if not is_model_class(annotation):
             return []
         model = annotation
     return sorted(model.model_fields)

@@ -46,7 +46,7 @@ def choose_night(stores: Stores, day_obs: int | None) -> int:
     from rapid.definitions.exposure.times import last_night
     from rapid.stores.results.named_exposures import find_night_of_date
 
-    nights = [day for day, _ in stores.results.nights(stores.camera.name)]
+    nights = stores.results.list_days(stores.camera.name)
     if day_obs is None:
         if (newest := last_night(nights, now=datetime.now(UTC))) is None:
             advice = "Choose another camera with --camera, or another data folder with --data"
@@ -85,7 +85,7 @@ def grade_nights(stores: Stores, nights: int | range, *, target: str | None) -> 
     from rapid.cli.night.settling import settle_nights
     from rapid.definitions.exposure.target_names import normalise_target
 
-    known = [day for day, _ in stores.results.nights(stores.camera.name)]
+    known = stores.results.list_days(stores.camera.name)
     if not known:
         choose_night(stores, None)  # This raises the error, which says where else to look.
     if not (days := {day for day in known if (day == nights if isinstance(nights, int) else day in nights)}):

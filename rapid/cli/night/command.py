@@ -58,7 +58,7 @@ def report(
 
     nights, season = read_nights(stores, day_obs, target=target), None
     if isinstance(nights, int) and target is None:
-        if nights not in (known := [day for day, _ in stores.results.nights(stores.camera.name)]):
+        if nights not in (known := stores.results.list_days(stores.camera.name)):
             hint = f" (known: {', '.join(map(str, known[:10]))})" if known else ""
             print_note(f"the night of {nights} has no exposures{hint}")
             if html is not None and html.exists() and not force:

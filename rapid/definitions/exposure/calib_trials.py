@@ -4,6 +4,7 @@ from collections.abc import Mapping
 
 from pydantic import Field
 
+from rapid.base.runtime.mappings import get_text
 from rapid.documents import Model
 
 REFUSED_METRIC = "calibs_refused"
@@ -34,5 +35,5 @@ class CalibTrials(Model):
         >>> CalibTrials.from_earlier_result({"calibs_refused": "a: it adds structure"}).refused
         {'a': 'it adds structure'}
         """
-        entries = (entry.partition(": ") for entry in str(metrics.get(REFUSED_METRIC) or "").split("; "))
+        entries = (entry.partition(": ") for entry in get_text(metrics, REFUSED_METRIC).split("; "))
         return cls(refused={calib_id: reason for calib_id, _, reason in entries if calib_id})

@@ -10,6 +10,7 @@ from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any
 
+from rapid.base.runtime.mappings import get_text
 from rapid.definitions.camera.purposes import Labels, Purpose, PurposeRule, match_purpose
 
 _STEP_SUFFIX = re.compile(r"(#\d+)+$")
@@ -27,9 +28,7 @@ def load_packaged_rules() -> tuple[PurposeRule, ...]:
 
 def read_labels(image_type: str, info: Mapping[str, Any]) -> Labels:
     """Return the values of an exposure that the rules look at."""
-    camera, reason, program, group_id = (
-        str(info.get(name) or "") for name in ("camera", "reason", "program", "group_id")
-    )
+    camera, reason, program, group_id = (get_text(info, name) for name in ("camera", "reason", "program", "group_id"))
     return Labels(camera, image_type, reason, program, group_id)
 
 

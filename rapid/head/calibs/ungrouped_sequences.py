@@ -10,6 +10,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator
 from datetime import datetime, timedelta
 
 from payloads.measured import get_number
+from rapid.base.runtime.mappings import get_text
 from rapid.definitions.calib_kinds import kinds_built_after
 from rapid.definitions.camera.purposes import Purpose
 from rapid.definitions.exposure.calib_conditions import (
@@ -117,7 +118,7 @@ def _sort_by_time(summaries: Iterable[ExposureSummary]) -> list[ExposureSummary]
             continue
         if summary.exposure not in by_exposure or summary.pipeline == summary.image_type:
             by_exposure[summary.exposure] = summary
-    return sorted(by_exposure.values(), key=lambda summary: (str(summary.info.get("begin") or ""), summary.exposure))
+    return sorted(by_exposure.values(), key=lambda summary: (get_text(summary.info, "begin"), summary.exposure))
 
 
 def _split_sessions(chronological: Iterable[ExposureSummary]) -> Iterator[list[ExposureSummary]]:

@@ -64,7 +64,7 @@ class RunLookup:
         campaign_selection = get_campaign_selection(run_info.record)
         if campaign_selection is None:
             return tuple(sorted({exposure_id_to_day_obs(exposure_id) for exposure_id in run_info.record.members}))
-        return select_nights(campaign_selection, frozenset(day for day, _ in self._results.nights(self._camera.name)))
+        return select_nights(campaign_selection, frozenset(self._results.list_days(self._camera.name)))
 
     def recent(self, now_ms: int) -> list[RunInfo]:
         """Return the runs in progress or ended recently, newest request first."""

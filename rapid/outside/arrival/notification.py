@@ -16,6 +16,7 @@ from urllib.parse import unquote_plus
 import structlog
 
 from rapid.base.runtime.lru_cache import LruCache
+from rapid.base.runtime.mappings import get_text
 from rapid.base.text.json_text import describe_json_error, load_json
 
 log = structlog.get_logger()
@@ -191,8 +192,8 @@ def _parse_record(record: Mapping[str, Any]) -> ObjectCreated | None:
         bucket=bucket_name,
         key=key,
         size_bytes=size if isinstance(size, int) and not isinstance(size, bool) and size >= 0 else None,
-        etag=str(s3_object.get("eTag") or "").strip('"')[:MAX_TAG_LENGTH],
-        sequencer="" if is_ceph else str(s3_object.get("sequencer") or "")[:MAX_TAG_LENGTH],
+        etag=get_text(s3_object, "eTag").strip('"')[:MAX_TAG_LENGTH],
+        sequencer="" if is_ceph else get_text(s3_object, "sequencer")[:MAX_TAG_LENGTH],
     )
 
 

@@ -13,6 +13,7 @@ from pathlib import Path
 from rapid.alerts.messages import ReportMessage
 from rapid.alerts.receivers import Receiver
 from rapid.base.runtime.threads import in_thread
+from rapid.base.text.name_lists import join_reasons
 from rapid.definitions.camera.models import Camera
 from rapid.definitions.exposure.times import as_utc
 from rapid.errors import StoreError
@@ -153,7 +154,7 @@ class ReportSender(StoredMessageSender):
             with contextlib.suppress(StoreError):  # `catch_up` tries again
                 self._record_deliveries()
             if refused:
-                raise DeferredError("; ".join(f"{recipient}: {reason}" for recipient, reason in refused.items()))
+                raise DeferredError(join_reasons(refused))
         del self._messages[parcel.key]
 
     def _prepare(self, key: str, day_obs: int) -> bytes:

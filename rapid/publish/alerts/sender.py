@@ -16,6 +16,7 @@ from rapid.alerts.messages import Message
 from rapid.alerts.receivers import Receiver
 from rapid.base.runtime.mappings import drop_keys
 from rapid.base.runtime.threads import in_thread
+from rapid.base.text.name_lists import join_reasons
 from rapid.board.publishing.status import DestinationStatus
 from rapid.errors import StoreError
 from rapid.publish.alerts.attempt import attempt_delivery
@@ -140,7 +141,7 @@ class AlertSender(StoredMessageSender):
         notes = [f"the last picture was left out: {self._picture_error}"] if self._picture_error else []
         changes: dict[str, object] = {"n_behind": status.n_waiting, "notes": notes, "title": self.title}
         if refusals := self._refusals.copy():
-            changes |= {"is_up": False} | dict.fromkeys(("error", "unserved_reason"), _describe_refusals(refusals))
+            changes |= {"is_up": False} | dict.fromkeys(("error", "unserved_reason"), join_reasons(refusals))
         return status.model_copy(update=changes)
 
     # The interface of a destination of the outbox; these methods run in threads
@@ -182,7 +183,7 @@ class AlertSender(StoredMessageSender):
         self._refusals = drop_keys(self._refusals, due.recipients) | {**refused}
         delivered_to = tuple(recipient for recipient in due.recipients if recipient not in refused)
         if not delivered_to:
-            raise DeferredError(_describe_refusals(dict(refused)))
+            raise DeferredError(join_reasons(dict(refused)))
         if outcome.picture_error and not self._picture_error:
             log.warning("alert is sent without its picture", receiver=self._receiver.name, error=outcome.picture_error)
         if outcome.picture_error or message.picture_url:
@@ -235,7 +236,3 @@ class AlertSender(StoredMessageSender):
             partial(self._store.record_delivery, due.alert.id, destination, due.notification.state, now=now)
             for destination in ([self._destination] if due.is_shared else own_destinations)
         ]
-
-
-def _describe_refusals(refusals: dict[str, str]) -> str:
-    return "; ".join(f"{recipient}: {reason}" for recipient, reason in refusals.items())

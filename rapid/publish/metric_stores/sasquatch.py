@@ -29,7 +29,7 @@ from pydantic import Field, SecretStr
 
 from rapid.base.http.http_client import HttpClient, HttpResponse
 from rapid.base.runtime.atomic_files import write_atomically
-from rapid.base.runtime.mappings import drop_keys
+from rapid.base.runtime.mappings import drop_keys, get_text
 from rapid.documents import FrozenModel
 from rapid.publish.metric_stores.models import MetricDocument, SendResult
 from rapid.stores.results.models import Scalar
@@ -303,7 +303,7 @@ def _parse_error(response: HttpResponse) -> tuple[int | None, str]:
     if not isinstance(document, dict):
         return None, ""
     code = document.get("error_code")
-    return (code if isinstance(code, int) else None), str(document.get("message") or "")
+    return (code if isinstance(code, int) else None), get_text(document, "message")
 
 
 def is_schema_error(response: HttpResponse) -> bool:

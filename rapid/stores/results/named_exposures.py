@@ -58,7 +58,7 @@ def find_named_exposures(
     matcher = _Matcher(results, identify_file)
     if (identified := matcher.identify(text)) is not None:
         return identified
-    nights = [day_obs for day_obs, _ in results.nights(camera)]
+    nights = results.list_days(camera)
     candidates = [(day_obs, text) for day_obs in _choose_nights(nights, text)]
     if with_night := _WITH_NIGHT.fullmatch(text):
         candidates = [(day_obs, with_night[2]) for day_obs in _find_nights_of_dates(nights, with_night[1])]

@@ -310,6 +310,10 @@ class ResultsStore(DetectorResultStore, FailureStore, CalibRegistry):
         """Return day_obs and number of exposures of every night, newest first."""
         return self._night_counts.of(camera)
 
+    def list_days(self, camera: str) -> list[int]:
+        """Return the day_obs of every night, newest first."""
+        return [day_obs for day_obs, _ in self.nights(camera)]
+
     def exposures_of_night(self, camera: str, day_obs: int) -> frozenset[int]:
         """Return the exposures of a night with a summary, in any run."""
         return exposures_of_night(self._fetch, camera, day_obs, *self._visible_summaries)

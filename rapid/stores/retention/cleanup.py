@@ -65,7 +65,7 @@ class Cleanup:
     def list_nights(self) -> list[int]:
         """Return the nights that have results, or a folder in the products store, oldest first."""
         with_products = filter(None, map(parse_night_folder, self._products.list_folders(self.camera.name)))
-        with_results = (day_obs for day_obs, _ in self._results.nights(self.camera.name))
+        with_results = self._results.list_days(self.camera.name)
         return sorted({*with_products, *with_results})
 
     def read_night_signature(self, day_obs: int, now: datetime) -> tuple[frozenset[FileCategory], int, int]:
