@@ -10,6 +10,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.indices import round_to_index
 from payloads.measured import Metric
 from rapid.definitions.camera.models import Detector
 from rapid.definitions.camera.strips import STRIP_ALIGNMENT_ROWS, choose_strips
@@ -59,7 +60,7 @@ class RowStrips:
 
     def to_detector(self, y_px: Array) -> Array:
         """Convert positions in the image to positions on the detector."""
-        row = np.rint(y_px).astype(np.intp).clip(0, len(self.rows) - 1)
+        row = round_to_index(y_px).clip(0, len(self.rows) - 1)
         return np.asarray(y_px + (self.rows[row] - row))
 
     def to_image(self, y_px: Array, *, edge_px: float) -> Array:

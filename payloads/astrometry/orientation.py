@@ -25,6 +25,7 @@ from payloads.astrometry.matching import (
 )
 from rapid.base.runtime.atomic_files import write_atomically
 from rapid.base.runtime.lazy_modules import lazy_module
+from rapid.base.text.json_text import encode_json
 
 if TYPE_CHECKING:
     from scipy import spatial, special
@@ -199,7 +200,7 @@ class OrientationCache:
         self._orientations[camera] = orientation
         if self._folder is not None:
             with contextlib.suppress(OSError):  # the orientation is still kept in memory
-                write_atomically(self._path(self._folder, camera), json.dumps(vars(orientation)).encode())
+                write_atomically(self._path(self._folder, camera), encode_json(vars(orientation)))
 
     @staticmethod
     def _path(folder: Path, camera: str) -> Path:

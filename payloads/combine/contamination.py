@@ -7,6 +7,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
+from payloads.indices import round_to_index
 from payloads.quantiles import median
 
 N_CELLS = 16
@@ -103,8 +104,8 @@ def count_stars(flat: NDArray[np.float32], *, is_colour: bool) -> int:
     core_y, core_x = (y + offsets).clip(0, height - 1), (x + offsets).clip(0, width - 1)
     darkest = smooth[core_y[:, None], core_x].min(axis=(0, 1))
     for radius_px in STAR_RING_RADII_PX:
-        ring_y = np.rint(y + radius_px * np.sin(angles)).astype(np.intp).clip(0, height - 1)
-        ring_x = np.rint(x + radius_px * np.cos(angles)).astype(np.intp).clip(0, width - 1)
+        ring_y = round_to_index(y + radius_px * np.sin(angles)).clip(0, height - 1)
+        ring_x = round_to_index(x + radius_px * np.cos(angles)).clip(0, width - 1)
         level = np.sort(smooth[ring_y, ring_x], axis=0)[-3]
         is_star &= (smooth[y, x] > level + contrast) & (darkest > level - contrast) & (level > MIN_RESPONSE)
     return int(np.count_nonzero(is_star))
@@ -121,5 +122,5 @@ def _find_peaks(smooth: NDArray[Any], top: int, contrast: float) -> NDArray[np.i
     # The median filter gives a peak a flat top, of which one pixel is kept.
     tops = cv2.dilate(is_peak.astype(np.uint8), np.ones((3, 3), np.uint8))
     centroids = cv2.connectedComponentsWithStats(tops)[3][1:] + np.array([0, first_row])
-    centres: NDArray[np.intp] = np.rint(centroids).astype(np.intp)
+    centres: NDArray[np.intp] = round_to_index(centroids)
     return np.compress((top <= centres[:, 1]) & (centres[:, 1] < top + N_BAND_ROWS), centres, axis=0)

@@ -22,6 +22,7 @@ from payloads.difference.match import (
 )
 from payloads.difference.planes import FILL_RADIUS_PX, BinnedPlanes
 from payloads.gaussian import SIGMA_TO_FWHM
+from payloads.indices import round_to_index
 from payloads.quality.stars import measure_moments
 from payloads.quantiles import median, robust_scatter
 
@@ -148,7 +149,7 @@ def subtract_template(
     fit_star_indices = _choose_stars(
         stars, planes.quality, template_quality, stamp_half_px, stamp_half_px + MAX_KERNEL_RADIUS_PX
     )
-    x, y = np.rint(stars.x[fit_star_indices]).astype(np.int64), np.rint(stars.y[fit_star_indices]).astype(np.int64)
+    x, y = round_to_index(stars.x[fit_star_indices]), round_to_index(stars.y[fit_star_indices])
     fit = fit_kernel(
         smoothed,
         template,

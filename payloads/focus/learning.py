@@ -7,7 +7,6 @@ observers whose autofocus program does not save its exposures. A term that the d
 """
 
 import math
-import statistics
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -16,6 +15,7 @@ from typing import Literal, NamedTuple
 import numpy as np
 
 from payloads.focus.night import NightFocus
+from payloads.quantiles import median_or_none
 
 SHARP_RATIO = 1.15
 """Maximum FWHM of an exposure that counts as in focus, relative to the best ones. The seeing scatters by that much."""
@@ -97,7 +97,7 @@ def learn_focus_model(nights: Sequence[NightFocus]) -> FocusModel:
         if (best := sweep.best) is not None
     ]
     depths = [sweep.best.depth_mm for night in nights for sweep in night.sweeps if sweep.best]
-    depth = statistics.median(depths) if depths else None
+    depth = median_or_none(depths)
     from_exposures = [anchor for index, night in enumerate(nights) for anchor in _find_sharp_positions(index, night)]
     anchors = [*from_sweeps, *from_exposures]
     if not anchors:

@@ -1,6 +1,5 @@
 """Add up the good time for each target and filter, or for each program and band of a survey."""
 
-import statistics
 from collections.abc import Sequence
 from typing import NamedTuple
 
@@ -8,6 +7,7 @@ from pydantic import Field
 
 from payloads.night.graded import ReportedExposure
 from payloads.night.models import ReportModel
+from payloads.quantiles import median_or_none
 from payloads.verdict.verdict import Judgement
 from rapid.definitions.exposure.target_names import normalise_target
 
@@ -110,5 +110,5 @@ def _add_up(target: str, physical_filter: str | None, members: Sequence[Countabl
         usable_minutes=minutes(Judgement.USABLE),
         bad_minutes=minutes(Judgement.BAD),
         unjudged_minutes=minutes(Judgement.CANNOT_TELL, None),
-        median_fwhm=statistics.median(fwhms) if fwhms else None,
+        median_fwhm=median_or_none(fwhms),
     )

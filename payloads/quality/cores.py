@@ -10,6 +10,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.indices import round_to_index
 from payloads.quality.area_grid import Array
 from payloads.quality.sky import SkyBackground, sky_level_at
 
@@ -55,7 +56,7 @@ def measure_cores(
     half_side_px = math.ceil(STAMP_HALF_SIZE_SIGMA * sigma_px)
     offsets = np.arange(-half_side_px, half_side_px + 1)
     x, y = positions[:, :1], positions[:, 1:]
-    columns, rows = np.rint(x).astype(np.intp) + offsets, np.rint(y).astype(np.intp) + offsets
+    columns, rows = round_to_index(x) + offsets, round_to_index(y) + offsets
     height, width = image.shape
     flat_indices = (width * rows.clip(0, height - 1))[:, :, None] + columns.clip(0, width - 1)[:, None, :]
     stamps = replace_non_finite(image.take(flat_indices)) - sky_level_at(sky, x[:, 0], y[:, 0])[:, None, None]
@@ -101,7 +102,7 @@ def measure_halo(
         * np.exp(2j * np.pi * np.arange(N_RING_SAMPLES) / N_RING_SAMPLES)
     )
     columns, rows = (
-        np.rint(positions[:, axis, None, None] + offset).astype(np.intp).clip(0, image.shape[1 - axis] - 1)
+        round_to_index(positions[:, axis, None, None] + offset).clip(0, image.shape[1 - axis] - 1)
         for axis, offset in enumerate((ring_offsets.real, ring_offsets.imag))
     )
     # A median ignores neighbours.

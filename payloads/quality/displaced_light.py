@@ -15,6 +15,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import MAD_TO_SIGMA
+from payloads.indices import round_to_index
 from payloads.quality.star_stack import MIN_STARS, Cells, StarCutouts, stack
 from payloads.quantiles import median, medians
 
@@ -67,7 +68,7 @@ def _stands_out(
 ) -> bool:
     """Return whether a tail along the real axis is brighter than the lines beside it, unlike stripes or a cluster."""
     is_used = (np.abs(positions.real) > core_radius) & (np.abs(positions.real) <= length + 1)
-    lines = np.rint(np.abs(positions.imag[is_used])).astype(np.intp)
+    lines = round_to_index(np.abs(positions.imag[is_used]))
     means = np.bincount(lines, excess[is_used], minlength=1) / np.maximum(np.bincount(lines, minlength=1), 1)
     beside = means[math.ceil(1.5 * core_radius) + 1 : len(excess) // 2]
     return not len(beside) or bool(means[0] > MIN_TAIL_CONTRAST * np.sqrt(np.mean(beside**2)))

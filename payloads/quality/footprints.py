@@ -14,6 +14,7 @@ import cv2
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.indices import round_to_index
 from payloads.mask import BAD, NO_DATA, SAT, SUSPECT
 from payloads.quality.saturation import select_unsaturated
 from payloads.quality.sky import SkyBackground, Sources
@@ -97,8 +98,8 @@ class Footprint:
 
     def contains(self, x: NDArray[np.float64], y: NDArray[np.float64]) -> NDArray[np.bool_]:
         """Return which positions of the image lie in the footprint, or in the ellipse that includes its hole."""
-        rows = np.rint((y - self.y) / self.bin_factor + self.centre[1]).astype(np.intp)
-        columns = np.rint((x - self.x) / self.bin_factor + self.centre[0]).astype(np.intp)
+        rows = round_to_index((y - self.y) / self.bin_factor + self.centre[1])
+        columns = round_to_index((x - self.x) / self.bin_factor + self.centre[0])
         is_near = (rows >= 0) & (rows < self.is_inside.shape[0]) & (columns >= 0) & (columns < self.is_inside.shape[1])
         is_near[is_near] = self.is_inside[rows[is_near], columns[is_near]]
         return np.asarray(is_near | (np.hypot(x - self.x, y - self.y) < self.minor_px))

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.indices import round_to_index
 from payloads.quality.kernels import cut_stamp
 from payloads.quality.sky import NO_MASK
 from payloads.quality.stars import STAR_REJECT_PLANES, Stars
@@ -113,7 +114,7 @@ def _cut_stamps(
     from the star in x and y.
     """
     size = 2 * half_size_px + 1
-    x0, y0 = (np.rint(position[:N_STARS]).astype(np.intp) - half_size_px for position in (stars.x, stars.y))
+    x0, y0 = (round_to_index(position[:N_STARS]) - half_size_px for position in (stars.x, stars.y))
     is_inside = (x0 >= 0) & (y0 >= 0) & (x0 + size <= image.shape[1]) & (y0 + size <= image.shape[0])
     stamps, annulus_level = np.empty((len(x0), size, size), dtype=np.float32), np.full(len(x0), np.nan)
     for k in np.flatnonzero(is_inside):

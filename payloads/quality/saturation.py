@@ -9,6 +9,7 @@ import statistics
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.indices import round_to_index
 from payloads.mask import MIN_BLEED_LEVEL, NOT_FOR_STATISTICS, SAT, SUSPECT
 from payloads.plugin import Frame
 from payloads.quality.sky import Sources
@@ -120,8 +121,8 @@ def _measure_clipped_tops(
 
 def is_saturated(mask: NDArray[np.int32], x: NDArray[np.float64], y: NDArray[np.float64]) -> NDArray[np.bool_]:
     """Return which positions are within two pixels of a saturated or suspect one."""
-    rows = (np.rint(y).astype(np.intp)[:, None, None] + CORE_PX[:, None]).clip(0, mask.shape[0] - 1)
-    columns = (np.rint(x).astype(np.intp)[:, None, None] + CORE_PX).clip(0, mask.shape[1] - 1)
+    rows = (round_to_index(y)[:, None, None] + CORE_PX[:, None]).clip(0, mask.shape[0] - 1)
+    columns = (round_to_index(x)[:, None, None] + CORE_PX).clip(0, mask.shape[1] - 1)
     return np.asarray((mask[rows, columns] & (SAT | SUSPECT)).any(axis=(1, 2)))
 
 

@@ -9,6 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from payloads.gaussian import SIGMA_TO_FWHM
+from payloads.indices import round_to_index
 from payloads.measured import Metric
 from payloads.quality.displaced_light import MIN_CONFIRMED_FRACTION, measure_displaced_light
 from payloads.quality.measure import QualityResult
@@ -160,7 +161,7 @@ def measure_telescope_motion(
     # Each offset is counted with both signs, because either of two equally bright images may be listed first.
     n_cells_per_side = 2 * round(MAX_SEPARATION_ARCSEC / VOTE_CELL_ARCSEC) + 1
     offsets = np.concatenate((offsets, -offsets))
-    cells = np.rint(offsets / cell_arcsec).astype(np.int64) + n_cells_per_side // 2
+    cells = round_to_index(offsets / cell_arcsec) + n_cells_per_side // 2
     votes = np.bincount(cells @ (n_cells_per_side, 1), minlength=n_cells_per_side * n_cells_per_side).reshape(
         n_cells_per_side, n_cells_per_side
     )

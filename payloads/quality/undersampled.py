@@ -10,6 +10,7 @@ from dataclasses import replace
 import numpy as np
 from numpy.typing import NDArray
 
+from payloads.indices import round_to_index
 from payloads.quality.cores import replace_non_finite
 from payloads.quality.morphology import Morphology
 from payloads.quality.star_search import StarSearch
@@ -52,8 +53,8 @@ def fit_common_size(image: NDArray[np.float32], stars: Stars) -> Stars:
     x, y, ixx, iyy, ixy, background = np.array(
         [fitted.x, fitted.y, fitted.ixx, fitted.iyy, fitted.ixy, fitted.background]
     )[:, :, None, None]
-    columns = (np.rint(x).astype(np.intp) + OFFSETS_PX).clip(0, image.shape[1] - 1)
-    rows = (np.rint(y).astype(np.intp) + OFFSETS_PX[:, None]).clip(0, image.shape[0] - 1)
+    columns = (round_to_index(x) + OFFSETS_PX).clip(0, image.shape[1] - 1)
+    rows = (round_to_index(y) + OFFSETS_PX[:, None]).clip(0, image.shape[0] - 1)
     pixels = replace_non_finite(image[rows, columns]) - background
 
     dx, dy = columns - x, rows - y

@@ -19,6 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from rapid.base.runtime.descendants import start_lasting_process
+from rapid.base.text.json_text import encode_json
 from rapid.errors import CorruptRawError
 
 TIMEOUT_S = 60.0
@@ -152,7 +153,7 @@ def serve_requests(requests: BinaryIO, responses: BinaryIO) -> None:
             pixel_bytes = pixels.tobytes()
         except Exception as error:  # noqa: BLE001 - the caller gets any error that a bad file causes in astropy
             response = {"error": str(error) or type(error).__name__}
-        responses.writelines(map(_encode_message, (json.dumps(response).encode(), pixel_bytes)))
+        responses.writelines(map(_encode_message, (encode_json(response), pixel_bytes)))
         responses.flush()
 
 

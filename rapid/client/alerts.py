@@ -6,12 +6,11 @@ A script that closes the dome reports this in two lines::
     alerts.pause_night("Humidity above 90 %")
 """
 
-import json
 from typing import Any
 from urllib.parse import quote, urlsplit
 
 from rapid.base.http.http_client import HttpClient
-from rapid.base.text.json_text import replace_numpy_values
+from rapid.base.text.json_text import encode_json, replace_numpy_values
 from rapid.base.text.plain_text import strip_credentials
 from rapid.client import get_user_name
 from rapid.errors import ConfigurationError, RefusedError, StoreError
@@ -74,7 +73,7 @@ class AlertClient:
         return self._request("POST", f"alerts/{alert_id:d}/silence", duration_s=duration_s, reason=reason)
 
     def _request(self, method: str, path: str, **fields: object) -> dict[str, Any]:
-        body = json.dumps(replace_numpy_values(fields)).encode() if fields else None
+        body = encode_json(replace_numpy_values(fields)) if fields else None
         response = self._http.request(method, f"{self._url}/api/{path}", body, self._headers)
         document = response.json()
         if response.is_ok and isinstance(document, dict):

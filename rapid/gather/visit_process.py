@@ -14,6 +14,7 @@ from payloads.lsst_pipeline.shadow_inputs import JobProducts
 from payloads.lsst_pipeline.zernikes import add_wavefront
 from payloads.plugin import Metric, ProductFile
 from rapid.base.runtime.line_process import serve_lines
+from rapid.base.text.json_text import encode_json
 from rapid.base.text.stored_records import read_record
 from rapid.errors import RapidError
 from rapid.gather.visit_pipeline import NOTE_METRIC
@@ -81,8 +82,7 @@ def _open_pipeline(config_json: str) -> tuple[ButlerPipelineConfig, RepositoryPi
 
 def _put_products(results: VisitResults, summary: ExposureSummary, products: ProductsStore) -> dict[str, str]:
     tables = {
-        name: ProductFile(json.dumps(table).encode(), "json", "application/json")
-        for name, table in results.tables.items()
+        name: ProductFile(encode_json(table), "json", "application/json") for name, table in results.tables.items()
     }
     keys = {}
     for name, file in (tables | results.files).items():

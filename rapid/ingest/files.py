@@ -18,7 +18,6 @@ The rules are in a YAML file. The first rule whose pattern is found in the file'
 Sites add their own handlers as entry points of the group ``rapid.ingest_handlers``.
 """
 
-import json
 import re
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -33,6 +32,7 @@ from pydantic import Field, field_validator, model_validator
 from rapid.base.http.http_client import HttpClient
 from rapid.base.runtime.mappings import drop_none
 from rapid.base.runtime.plugins import list_entry_points, load_entry
+from rapid.base.text.json_text import encode_json
 from rapid.base.text.known_names import suggest_names
 from rapid.base.text.validation_errors import read_model
 from rapid.documents import FrozenModel, NoExtraFieldsModel
@@ -208,7 +208,7 @@ def post_to_webhook(file: FoundFile) -> None:
     PayloadError
         Raised if the server refuses the request itself (4xx).
     """
-    body = json.dumps({"uri": file.uri, "size_bytes": file.size_bytes, "fields": file.fields}).encode()
+    body = encode_json({"uri": file.uri, "size_bytes": file.size_bytes, "fields": file.fields})
     server, client = describe_server(file.rule.url), HttpClient(connect_s=WEBHOOK_TIMEOUT_S, read_s=WEBHOOK_TIMEOUT_S)
     response = client.post(file.rule.url, body, {"Content-Type": "application/json"})
     if 400 <= response.status < 500 and response.status not in {408, 429}:

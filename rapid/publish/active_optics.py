@@ -22,6 +22,7 @@ from payloads.focus.optics import z4_um_per_mm
 from payloads.focus.pairs import FocusSide
 from payloads.lsst_pipeline.output_run import SET_POINT_DATASET_TYPE
 from rapid.base.runtime.threads import SerialThread
+from rapid.base.text.json_text import encode_json
 from rapid.base.text.stored_records import read_record
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera, DetectorPurpose
@@ -110,7 +111,7 @@ class ActiveOptics(ResultsDestination):
         if key:
             document["rotator_deg"] = physical_rotator_deg(summary.info, load_camera(summary.camera))
             document["states"] = {half: status.state for half, status in summary.detectors.items()}
-        return json.dumps({**document, "report": key and json.loads(self._products.get(key))}).encode()
+        return encode_json({**document, "report": key and json.loads(self._products.get(key))})
 
     def calib_payload(self, records: list[CalibRecord]) -> None:
         """Return nothing, because MTAOS gets no calibs."""

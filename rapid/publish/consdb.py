@@ -25,6 +25,7 @@ import structlog
 
 from rapid.base.http.http_client import HttpClient
 from rapid.base.runtime.mappings import drop_none, select_keys
+from rapid.base.text.json_text import encode_json
 from rapid.base.text.plurals import pluralize
 from rapid.errors import ConfigurationError, RefusedError, StoreError
 from rapid.publish.consdb_conventions import (
@@ -271,7 +272,7 @@ class ConsDBClient(ResultsDestination):
 
     def _request(self, method: str, path: str, body: object | None) -> tuple[int, Any]:
         """Return the status and body of a response. Raise `StoreError` or `DeferredError` for a transient error."""
-        encoded_body = json.dumps(body).encode() if body is not None else None  # may contain NaN, which ConsDB accepts
+        encoded_body = encode_json(body) if body is not None else None  # may contain NaN, which ConsDB accepts
         response = self._http.request(method, f"{self._url}/{path}", encoded_body, self._headers, base_url=self._url)
         if not response.status:
             raise StoreError(f"ConsDB does not answer: {response.text.partition(':')[0]}")

@@ -1,10 +1,10 @@
 """Read ConsDB's tables over its REST interface, as ``handlers/external.py`` in lsst-dm/consdb (87b5eeb) defines it."""
 
-import json
 from collections.abc import Iterable
 from typing import Any
 
 from rapid.base.http.http_client import HttpClient
+from rapid.base.text.json_text import encode_json
 from rapid.base.text.plain_text import strip_credentials
 from rapid.errors import ConfigurationError, StoreError
 
@@ -34,7 +34,7 @@ class ConsDBQueries:
         return list(self._request("query?commit=0", {"query": sql}).get("data", []))
 
     def _request(self, path: str, body: object | None = None) -> dict[str, Any]:
-        method, data = ("GET", None) if body is None else ("POST", json.dumps(body).encode())
+        method, data = ("GET", None) if body is None else ("POST", encode_json(body))
         response = self._http.request(method, f"{self._url}/{path}", data, self._headers)
         if not response.is_ok or not isinstance(document := response.json(), dict):
             message = f"ConsDB at {strip_credentials(self._url)} cannot be read: {response.description}"

@@ -18,6 +18,7 @@ from payloads.astrometry.matching import unproject
 from payloads.measured import get_number
 from rapid.base.runtime.atomic_files import write_atomically
 from rapid.base.runtime.numbers import wrap_to_180_deg
+from rapid.base.text.json_text import encode_json
 from rapid.errors import StoreError
 from rapid.publish.delivery import ResultsDestination
 from rapid.publish.messages import OutboxMessage
@@ -91,7 +92,7 @@ class PointingOffsetFiles(ResultsDestination):
         if not offsets or not is_science_summary(summary):
             return None
         columns = {COLUMN_BY_OFFSET[name]: value for name, value in offsets.items()}
-        return json.dumps({"day_obs": summary.day_obs, "seq_num": summary.seq_num, "columns": columns}).encode()
+        return encode_json({"day_obs": summary.day_obs, "seq_num": summary.seq_num, "columns": columns})
 
     def send(self, parcel: OutboxMessage, data: bytes) -> None:  # noqa: ARG002 - the body names the exposure
         """Add an exposure's columns to the file of its night. Raise `StoreError` if that cannot be written."""
@@ -102,7 +103,7 @@ class PointingOffsetFiles(ResultsDestination):
             row = table.setdefault(str(message["seq_num"]), {})
             if not message["columns"].items() <= row.items():
                 row.update(message["columns"])
-                write_atomically(path, json.dumps(table).encode())
+                write_atomically(path, encode_json(table))
         except OSError as error:
             raise StoreError(f"{path} cannot be written: {error.strerror}") from error
 

@@ -15,6 +15,7 @@ import threading
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
+from rapid.base.text.json_text import encode_json
 from rapid.errors import ConfigurationError, StoreError
 from replay.playing.clock import NightClock
 
@@ -145,7 +146,7 @@ class ControlSocket:
             "speed": self._clock.rate if self._clock.rate < float("inf") else None,
             **self._status(),
         }
-        client.sendall(json.dumps(response).encode() + b"\n")
+        client.sendall(encode_json(response) + b"\n")
 
 
 def send_command(path: Path, line: str) -> dict[str, object]:

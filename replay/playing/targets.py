@@ -14,6 +14,7 @@ from pathlib import Path
 from typing import Any, Protocol
 from urllib.parse import quote_plus
 
+from rapid.base.text.json_text import encode_json
 from rapid.board.control.store import ControlStore
 from rapid.board.next_visit import store as visits
 from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState
@@ -123,7 +124,7 @@ class BucketTarget:
             record["opaqueData"] = self._secret
         request = urllib.request.Request(  # noqa: S310 - the URL is the operator's
             self._notify_url,
-            data=json.dumps({"Records": [record]}).encode(),
+            data=encode_json({"Records": [record]}),
             headers={"Content-Type": "application/json"},
         )
         try:

@@ -14,6 +14,7 @@ from payloads.verdict.verdict import Verdict
 from rapid.alerts.past import try_rules
 from rapid.alerts.rules import SystemValue
 from rapid.base.runtime.iterables import group_by
+from rapid.base.text.json_text import encode_json
 from rapid.board.requests.models import PROMPT
 from rapid.definitions.camera.models import Camera
 from rapid.errors import NotFoundError
@@ -162,7 +163,7 @@ def _summarise_column(name: str, cells: Sequence[Any]) -> Iterator[tuple[str, Sc
     try:
         numbers = np.array(filled, dtype=np.float64)
     except (TypeError, ValueError):
-        yield f"{name}.checksum", f"{zlib.crc32(json.dumps(filled).encode()):08x}"
+        yield f"{name}.checksum", f"{zlib.crc32(encode_json(filled)):08x}"
         return
     if numbers.size:
         yield f"{name}.mean", float(numbers.mean())

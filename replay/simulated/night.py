@@ -8,6 +8,7 @@ from pathlib import Path
 
 import numpy as np
 
+from rapid.base.text.json_text import encode_json
 from rapid.definitions.camera.models import Camera, Detector, DetectorPurpose
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.naming import raw_key
@@ -121,7 +122,7 @@ def mosaic_key(camera: Camera, exposure: PlannedExposure) -> str:
 
 def expected_sensors(exposure: PlannedExposure, camera: Camera) -> bytes:
     """Return the sidecar file that lists the detectors that were read out."""
-    return json.dumps({"expectedSensors": [camera.by_id[number].name for number in exposure.detectors]}).encode()
+    return encode_json({"expectedSensors": [camera.by_id[number].name for number in exposure.detectors]})
 
 
 def _serialize_truth(exposure: PlannedExposure, stars: dict[int, StarTruth | None], camera: Camera) -> bytes:
@@ -139,7 +140,7 @@ def _serialize_truth(exposure: PlannedExposure, stars: dict[int, StarTruth | Non
         for number, truth in stars.items()
         if truth is not None
     }
-    return json.dumps(document).encode()
+    return encode_json(document)
 
 
 class NightSimulator:
@@ -175,7 +176,7 @@ class NightSimulator:
                 for detector in self.camera.detectors
                 if detector.id in set(self.exposures[0].detectors)
             }
-            write_atomically(truth_dir / f"camera_{self.camera.name}.json", json.dumps(truth).encode())
+            write_atomically(truth_dir / f"camera_{self.camera.name}.json", encode_json(truth))
 
     def close(self) -> None:
         """Stop the threads."""

@@ -24,6 +24,7 @@ from pathlib import Path
 from typing import IO, NamedTuple, NoReturn
 
 from rapid.base.runtime.process_start import SINGLE_THREAD_ENV
+from rapid.base.text.json_text import encode_json
 
 MAX_FILES = 16
 MALLOPT_PARAMETERS = {"MALLOC_TRIM_THRESHOLD_": -1, "MALLOC_MMAP_THRESHOLD_": -3}
@@ -62,7 +63,7 @@ class Standby:
         """Run a command. ``files`` maps the numbers of its files to descriptors of this process."""
         with self._connection as connection:
             socket.send_fds(connection, [b" "], list(files.values()))
-            connection.sendall(json.dumps([command, list(files)]).encode())
+            connection.sendall(encode_json([command, list(files)]))
             connection.shutdown(socket.SHUT_WR)
 
     def release(self) -> None:

@@ -99,3 +99,8 @@ def replace_numpy_values(value: Any) -> Any:
     if isinstance(value, list | tuple | set | frozenset | Iterator):
         return [replace_numpy_values(item) for item in value]
     return value.tolist() if hasattr(value, "tolist") else value
+
+
+def encode_json(document: Any) -> bytes:
+    """Return a document as the content of a file or the body of a message."""
+    return json.dumps(document).encode()

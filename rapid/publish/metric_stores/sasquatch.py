@@ -30,6 +30,7 @@ from pydantic import Field, SecretStr
 from rapid.base.http.http_client import HttpClient, HttpResponse
 from rapid.base.runtime.atomic_files import write_atomically
 from rapid.base.runtime.mappings import drop_keys, get_text
+from rapid.base.text.json_text import encode_json
 from rapid.documents import FrozenModel
 from rapid.publish.metric_stores.models import MetricDocument, SendResult
 from rapid.stores.results.models import Scalar
@@ -122,7 +123,7 @@ class TopicFields:
         if not new_fields:
             return
         types.update(new_fields)
-        write_atomically(self._path, json.dumps(self._types).encode(), durable=True)
+        write_atomically(self._path, encode_json(self._types), durable=True)
 
 
 def _avro_type(value: Scalar) -> str | None:

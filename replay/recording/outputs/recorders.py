@@ -9,6 +9,7 @@ from typing import Any
 
 import structlog
 
+from rapid.base.text.json_text import encode_json
 from rapid.definitions.camera.store import load_camera
 from rapid.job_queue.models import PROMPT
 from rapid.publish.active_optics import ActiveOptics
@@ -58,7 +59,7 @@ class RecordedDestination(ResultsDestination):
 
         with self._recording_failure():
             if (body := self._destination.payload(summary, results)) is not None:
-                return json.dumps(batch).encode() + b"\n" + body
+                return encode_json(batch) + b"\n" + body
         self._keep(*batch)
         return None
 

@@ -1,6 +1,5 @@
 """The base class of channels that deliver by HTTP."""
 
-import json
 import re
 from dataclasses import replace
 from typing import Any
@@ -10,6 +9,7 @@ from pydantic import Field, field_validator
 from rapid.alerts.messages import Message, ReportMessage
 from rapid.alerts.receivers import Receiver
 from rapid.base.http.http_client import HttpClient, HttpResponse
+from rapid.base.text.json_text import encode_json
 from rapid.errors import RefusedError, StoreError
 
 _HTML = re.compile(r"<(!doctype html|html|head|body|form|script|meta|title|h1|p|div)[\s>]", re.IGNORECASE)
@@ -45,7 +45,7 @@ class WebReceiver(Receiver):
 
     def post(self, url: str, document: Any, message: Message | ReportMessage) -> HttpResponse:
         """Post a document as JSON. Raises the same errors as `Receiver.send`."""
-        return self.request("POST", url, json.dumps(document).encode(), message)
+        return self.request("POST", url, encode_json(document), message)
 
     def request(self, method: str, url: str, body: bytes | None, message: Message | ReportMessage) -> HttpResponse:
         """Make one request, and return the response if it confirms the delivery. Raises like `Receiver.send`."""
