@@ -365,7 +365,7 @@ class Demo:
             Return after the night; otherwise keep the display running until Ctrl-C.
         """
         exposures, camera, is_correct = self.simulator.exposures, self.simulator.camera.name, False
-        ccds = pluralize(len(exposures[0].detectors), "CCD")
+        ccds = pluralize(exposures[0].detectors, "CCD")
         self.console.print(
             f"Simulating {len(exposures)} exposures of {camera} ({ccds}) in {self.folder}.", markup=False
         )

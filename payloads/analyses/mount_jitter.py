@@ -69,7 +69,7 @@ def mount_jitter(span: Span, *, window_s: Annotated[float, Field(ge=1, le=MAX_RE
     n_bad_windows = int((table[IMAGE_MOTION_METRIC] >= span.bad_motion_arcsec).sum())
     text = f"The mount moves the image by {numbers[IMAGE_MOTION_METRIC]:.3f}″ rms, at worst by {worst_arcsec:.3f}″."
     if n_bad_windows:
-        text += f" {n_bad_windows} of {pluralize(len(window_rows), 'window')} {'is' if n_bad_windows == 1 else 'are'} bad; in the worst, {worst_axis} shakes at {frequency_hz:.2f} Hz."
+        text += f" {n_bad_windows} of {pluralize(window_rows, 'window')} {'is' if n_bad_windows == 1 else 'are'} bad; in the worst, {worst_axis} shakes at {frequency_hz:.2f} Hz."
     if len(window_rows) < n_windows:
         text += f" Windows left out for slews or gaps: {n_windows - len(window_rows)}."
     numbers |= {"worst_motion_arcsec": worst_arcsec, "frequency_hz": frequency_hz, "n_windows": len(window_rows)}

@@ -90,7 +90,7 @@ class BuildPtc:
         pairs = find_flat_pairs(inputs)
         if len(pairs) < config.min_pairs:
             raise PayloadError(
-                f"{pluralize(len(pairs), 'pair')} of flats of equal exposure time; {config.min_pairs} are needed",
+                f"{pluralize(pairs, 'pair')} of flats of equal exposure time; {config.min_pairs} are needed",
                 n_pairs=len(pairs),
             )
         points: dict[str, list[PairPoint]] = {}

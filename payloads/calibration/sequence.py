@@ -53,7 +53,7 @@ def load_input_exposures(
         inputs.append(InputExposure(info, load))
     if len(inputs) < min_count:
         raise PayloadError(
-            f"{pluralize(len(inputs), 'exposure')} to build {calib_name} from; {min_count} are needed",
+            f"{pluralize(inputs, 'exposure')} to build {calib_name} from; {min_count} are needed",
             n_inputs=len(inputs),
         )
     return inputs

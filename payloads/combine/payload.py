@@ -122,7 +122,7 @@ class _BuildBase:
         min_inputs = 1 if frame.info.is_master else self.config.min_inputs
         if len(frame.inputs) < min_inputs:
             raise PayloadError(
-                f"{pluralize(len(frame.inputs), 'exposure')} to build a {self.kind} from; {self.config.min_inputs} are needed",
+                f"{pluralize(frame.inputs, 'exposure')} to build a {self.kind} from; {self.config.min_inputs} are needed",
                 n_inputs=len(frame.inputs),
             )
         frame.valid_from = self.config.valid_from

@@ -141,7 +141,7 @@ def fit_detector_wcs(
     ]
     if len(rows) < MIN_STARS:
         raise PayloadError(
-            f"only {pluralize(len(rows), 'star')} {'has' if len(rows) == 1 else 'have'} a sky position: {MIN_STARS} are needed"
+            f"only {pluralize(rows, 'star')} {'has' if len(rows) == 1 else 'have'} a sky position: {MIN_STARS} are needed"
         )
     x, y, ra, dec = np.array(rows, np.float64).T
     angles = np.column_stack((*pixels_to_field_angle(camera, detector, x, y), np.ones(len(x))))

@@ -71,7 +71,7 @@ def plot_camera(camera: Camera, *, dpi: int = 150) -> bytes:
     axes.set_ylabel("focal plane y [mm]", color=_TEXT_COLOUR, fontsize=12)
     axes.tick_params(colors=_TEXT_COLOUR, labelsize=11)
     axes.spines[:].set_color(_EDGE_COLOUR)
-    axes.set_title(f"{camera.name}: {pluralize(len(camera.detectors), 'detector')}", color=_TEXT_COLOUR, fontsize=16)
+    axes.set_title(f"{camera.name}: {pluralize(camera.detectors, 'detector')}", color=_TEXT_COLOUR, fontsize=16)
     figure.legend(
         handles=[
             Patch(facecolor=face, label=f"{label}: {n}")

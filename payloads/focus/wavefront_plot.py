@@ -100,7 +100,7 @@ def plot_wavefront(report: "JointReport", *, title: str = "Wavefront") -> bytes:
         0.0,
         1.015,
         f"aberrations {field.aberration_fwhm_arcsec:.2f}″     focus {field.focus_offset_um:+.1f} ± "
-        f"{field.focus_offset_error_um:.1f} µm     {pluralize(report.n_pairs, 'pair')} at {pluralize(len(report.sites), 'site')}",
+        f"{field.focus_offset_error_um:.1f} µm     {pluralize(report.n_pairs, 'pair')} at {pluralize(report.sites, 'site')}",
         transform=zernike_axes.transAxes,
         color=RESULT_COLOUR,
         fontsize=11,

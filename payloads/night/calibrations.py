@@ -73,7 +73,7 @@ def summarize_masters(calibs: Iterable[MasterCalib]) -> list[CalibVerdict]:
     return [
         CalibVerdict(
             subject="master",
-            name=pluralize(len(members), "CCD"),
+            name=pluralize(members, "CCD"),
             kind=kind,
             physical_filter=physical_filter,
             outcome=outcome,

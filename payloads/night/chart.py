@@ -122,7 +122,7 @@ def draw_timeline(digest: NightDigest, axis: NightAxis) -> Markup:
     for title, points in panels.items():
         if points:
             elements, top = [*elements, *_draw_panel(title, points, top=top)], top + PANEL_PX
-    label = f"Timeline of {pluralize(len(placed), 'exposure')}"
+    label = f"Timeline of {pluralize(placed, 'exposure')}"
     return _frame([*_draw_periods(digest, axis, bottom=top), *elements], axis, bottom=top, label=label)
 
 
@@ -137,7 +137,7 @@ def draw_series(series: Series, digest: NightDigest, axis: NightAxis) -> Markup:
     if not points:
         return Markup()
     elements = _draw_panel(series.title + (f" [{series.unit}]" if series.unit else ""), points, top=0)
-    label = f"{series.title} through the night, {pluralize(len(points), 'exposure')}"
+    label = f"{series.title} through the night, {pluralize(points, 'exposure')}"
     return _frame(elements, axis, bottom=PANEL_PX, label=label)
 
 

@@ -79,9 +79,7 @@ def digest_night(night: Night[NightExposure], camera: Camera) -> NightDigest:
             _describe_conditions(digest),
         ]
     elif night.exposures:
-        digest.sentences = [
-            f"The night has {pluralize(len(night.exposures), 'calibration exposure')}, and none of the sky."
-        ]
+        digest.sentences = [f"The night has {pluralize(night.exposures, 'calibration exposure')}, and none of the sky."]
     else:
         digest.sentences = ["No exposures were taken this night."]
     return digest
@@ -89,7 +87,7 @@ def digest_night(night: Night[NightExposure], camera: Camera) -> NightDigest:
 
 def _describe_focus_run(digest: NightDigest, night: Night[NightExposure]) -> list[str]:
     """Describe a night whose exposures all measured the focus. Their grades say nothing about the night."""
-    sentences = [f"A focus run: {pluralize(len(digest.exposures), 'exposure')} measured the focus."]
+    sentences = [f"A focus run: {pluralize(digest.exposures, 'exposure')} measured the focus."]
     causes = (cause for exposure in night.sky if exposure.verdict is not None for cause in exposure.verdict.causes)
     sentences += [f"{cause.text}." for cause in causes if cause.is_focus_sweep][-1:]
     if fwhms := [exposure.fwhm for exposure in digest.exposures if exposure.fwhm]:
@@ -101,7 +99,7 @@ def _describe_yield(digest: NightDigest) -> str:
     exposures = [exposure for exposure in digest.exposures if not exposure.is_for_focus]
     n_for_focus = len(digest.exposures) - len(exposures)
     counts = Counter(exposure.grade or Judgement.CANNOT_TELL for exposure in exposures)
-    n_good, total = counts[Judgement.GOOD], pluralize(len(exposures), "exposure")
+    n_good, total = counts[Judgement.GOOD], pluralize(exposures, "exposure")
     if len(exposures) == 1:
         (only,) = counts
         grades = "its one exposure " + ("could not be judged" if only is Judgement.CANNOT_TELL else f"was {only.word}")
@@ -115,7 +113,7 @@ def _describe_yield(digest: NightDigest) -> str:
     good_time = ""
     if fruitful:
         names = drop_repeats(row.target for row in fruitful)
-        subject = pluralize(len(names), "program" if digest.is_survey else "target")
+        subject = pluralize(names, "program" if digest.is_survey else "target")
         if len(names) <= MAX_NAMED:
             subject = join_with_and([name for name in names if name != UNNAMED_ROW]) if UNNAMED_ROW not in names else ""
         good_time = f", which gives {format_duration(sum(row.good_minutes for row in fruitful) / 60)} of good time"
@@ -149,7 +147,7 @@ def _describe_losses(digest: NightDigest, *, has_stops: bool) -> str:
         if main_loss := max(digest.lost, key=lambda loss: loss.n_usable, default=None):
             return f"No exposure was Bad, and the main problem of the Usable ones was {_name_cause(main_loss)}"
         if longest := max(digest.story, key=lambda chapter: len(chapter.exposures), default=None):
-            affected = f"{pluralize(len(longest.exposures), 'exposure')}{_describe_time(longest)}"
+            affected = f"{pluralize(longest.exposures, 'exposure')}{_describe_time(longest)}"
             return f"No exposure was Bad, although {uncapitalise(longest.text)} affected {affected}"
         is_all_good = all(exposure.grade is Judgement.GOOD or exposure.is_for_focus for exposure in digest.exposures)
         return "No time was lost" if is_all_good and not has_stops else "No exposure was found to be Bad"
@@ -228,5 +226,5 @@ def _describe_conditions(digest: NightDigest) -> str:
     median, lowest = format_percent(statistics.median(transparencies)), format_percent(min(transparencies))
     details = [f"lowest {lowest}"] if lowest != median else []
     if 2 * len(transparencies) < len(exposures):
-        details.append(f"measured in only {pluralize(len(transparencies), 'exposure')}")
+        details.append(f"measured in only {pluralize(transparencies, 'exposure')}")
     return f"{sharpness}, and the median transparency was {median}" + (f" ({'; '.join(details)})." if details else ".")

@@ -57,7 +57,7 @@ class Chapter(ReportModel):
     @property
     def line(self) -> str:
         """The chapter in one line: ``02:26-02:44 clouds, 55 exposures``."""
-        return f"{self.times} {uncapitalise(self.text)}, {pluralize(len(self.exposures), 'exposure')}".lstrip()
+        return f"{self.times} {uncapitalise(self.text)}, {pluralize(self.exposures, 'exposure')}".lstrip()
 
     @property
     def times(self) -> str:

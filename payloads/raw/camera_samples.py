@@ -33,7 +33,7 @@ def choose_samples(files: Sequence[SampleRaw]) -> tuple[list[SampleRaw], list[Pa
     """
     shapes = [tuple(map(image_shape, structure.images[:1])) for _, structure in files]
     if not any(shapes):
-        raise CorruptRawError(f"{files[0][0].name}: no image among {pluralize(len(files[0][1].hdus), 'HDU')}")
+        raise CorruptRawError(f"{files[0][0].name}: no image among {pluralize(files[0][1].hdus, 'HDU')}")
     common_shape = Counter(filter(None, shapes)).most_common(1)[0][0]
     matching = [sample for sample, shape in zip(files, shapes, strict=True) if shape == common_shape]
     others = [path for (path, _), shape in zip(files, shapes, strict=True) if shape != common_shape]

@@ -147,13 +147,13 @@ def _match_amps_to_hdus(structure: FitsStructure, detector: Detector) -> list[tu
         return list(zip(detector.amps, candidates, strict=True))
     if not any(name in by_name for name in amp_names) and not named_segments:
         raise UnlikeCameraError(
-            f"{pluralize(len(candidates), 'image')} where the camera's {detector.name} has {pluralize(len(detector.amps), 'amp')}: "
+            f"{pluralize(candidates, 'image')} where the camera's {detector.name} has {pluralize(detector.amps, 'amp')}: "
             "describe them in its `ccd_types`",
             n_images=len(candidates),
         )
     missing = [f"Segment{name}" for name in amp_names if name not in by_name]
     raise CorruptRawError(
-        f"{pluralize(len(candidates), 'segment')} where {detector.name} has {pluralize(len(detector.amps), 'amp')} (missing: {', '.join(missing)})",
+        f"{pluralize(candidates, 'segment')} where {detector.name} has {pluralize(detector.amps, 'amp')} (missing: {', '.join(missing)})",
         missing=missing,
     )
 

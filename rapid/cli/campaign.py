@@ -286,7 +286,7 @@ def compare(
         print(render_text(report).replace("the replay", f"run {after}", 1))
         if verdict_pairs:
             print(
-                f"\nverdicts: the same grade for {len(verdict_pairs) - len(changed_verdicts)} of {pluralize(len(verdict_pairs), 'exposure')}"
+                f"\nverdicts: the same grade for {len(verdict_pairs) - len(changed_verdicts)} of {pluralize(verdict_pairs, 'exposure')}"
             )
         for pair in changed_verdicts:
             print(f"{pair.exposure_id}\n  {before}: {pair.before}\n  {after}: {pair.after}")

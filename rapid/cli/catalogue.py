@@ -61,7 +61,7 @@ def make(
             made_on=datetime.now(UTC).date(),
             source=table.name,
         )
-    print(f"wrote {pluralize(len(stars.ra_deg), 'star')} in {pluralize(n_tiles, 'tile')} to {into}")
+    print(f"wrote {pluralize(stars.ra_deg, 'star')} in {pluralize(n_tiles, 'tile')} to {into}")
 
 
 @app.command("learn")
@@ -104,7 +104,7 @@ def learn(
         source=f"{pluralize(n_frames, 'raw')}, first {files[0].name}",
         parity=parity,
     )
-    print(f"found {pluralize(len(ra), 'star')} in {pluralize(n_frames, 'raw')}, {pluralize(n_tiles, 'tile')} in {into}")
+    print(f"found {pluralize(ra, 'star')} in {pluralize(n_frames, 'raw')}, {pluralize(n_tiles, 'tile')} in {into}")
 
 
 @app.command("show")
@@ -138,6 +138,6 @@ def show(
         return
     print("\n".join(f"{key:8} {value}" for key, value in metadata.items()))
     if ra is not None and dec is not None:
-        print(f"{pluralize(len(rows), 'star')} within {radius} deg")
+        print(f"{pluralize(rows, 'star')} within {radius} deg")
         for row in rows[:20]:
             print(f"{row['ra_deg']:11.6f} {row['dec_deg']:+10.6f} {row['mag']:7.3f}")

@@ -194,7 +194,7 @@ def drain(
     if missing or not selected:
         raise ConfigurationError("pods", f"no such pod: {', '.join(sorted(missing)) or f'on node {node}'}")
     drain_pods(cluster, selected, timeout_s=timeout, report=_print_progress)
-    print(f"{pluralize(len(selected), 'pod')} drained")
+    print(f"{pluralize(selected, 'pod')} drained")
 
 
 @cluster_app.command()

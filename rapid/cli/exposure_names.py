@@ -60,6 +60,6 @@ def _look_up(text: str, stores: Stores) -> list[str]:
         return [text]
     meaning = f"exposure {exposure_ids[0]}"
     if len(exposure_ids) > 1:
-        meaning = f"{pluralize(len(exposure_ids), 'exposure')}, {exposure_ids[0]} to {exposure_ids[-1]}"
+        meaning = f"{pluralize(exposure_ids, 'exposure')}, {exposure_ids[0]} to {exposure_ids[-1]}"
     print_note(f"{text} is {meaning}")
     return list(map(str, exposure_ids))

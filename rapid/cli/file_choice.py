@@ -124,9 +124,9 @@ def link_files(files: Sequence[str] | Mapping[str, Sequence[str]], folder: Path)
     from rapid.outside.arrival.link_folders import update_links
 
     removed, others = update_links(files, folder)
-    notes = [f"removed {pluralize(len(removed), 'link')} from {folder}, such as {link.name}" for link in removed[:1]]
+    notes = [f"removed {pluralize(removed, 'link')} from {folder}, such as {link.name}" for link in removed[:1]]
     notes += [
-        f"{folder} also has {pluralize(len(others), 'unlisted raw')}, such as {other.name}. Only the links that this "
+        f"{folder} also has {pluralize(others, 'unlisted raw')}, such as {other.name}. Only the links that this "
         "version has made are removed, so check the folder before you use it"
         for other in others[:1]
     ]

@@ -74,9 +74,7 @@ def _show_pattern(text: str, camera: Camera, phase: int, *, as_json: bool, plot:
     if plot is not None:
         print(f"wrote {plot}")
         return
-    print(
-        f"{pattern}{phase_note}: {len(detector_ids)} of {pluralize(len(camera.detectors), 'detector')} of {camera.name}\n"
-    )
+    print(f"{pattern}{phase_note}: {len(detector_ids)} of {pluralize(camera.detectors, 'detector')} of {camera.name}\n")
     print(draw_text_map(camera, detector_ids))
     print(f"\nnumbers  {document['ranges']}")
     for raft, slots in document["rafts"].items():

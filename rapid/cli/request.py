@@ -313,7 +313,7 @@ def _format_details(record: RequestRecord) -> str:
         calib = result.calib
         outcome_text = "passed" if calib.passed else "FAILED"
         lines.append(
-            f"  {calib.kind} of {pluralize(len(calib.inputs), 'exposure')}, {pluralize(len(calib.calib_ids), 'detector')}: {outcome_text} ({pluralize(calib.n_amps, 'amplifier')})"
+            f"  {calib.kind} of {pluralize(calib.inputs, 'exposure')}, {pluralize(calib.calib_ids, 'detector')}: {outcome_text} ({pluralize(calib.n_amps, 'amplifier')})"
         )
         lines += [f"      {name}: {', '.join(amps)}" for name, amps in calib.failing_amps.items()]
         lines += [f"      {name}: not tested, {reason}" for name, reason in calib.not_tested.items()]

@@ -163,7 +163,7 @@ def _print_rejected_images(rejected_images: "list[RejectedImage]") -> None:
     for reason, n_images in Counter(image.reason for image in rejected_images).most_common():
         first_exposure_id = min(exposures_by_reason[reason])
         print(
-            f"left out: {pluralize(n_images, 'image')} of {pluralize(len(exposures_by_reason[reason]), 'exposure')}, first {first_exposure_id}: {reason}"
+            f"left out: {pluralize(n_images, 'image')} of {pluralize(exposures_by_reason[reason], 'exposure')}, first {first_exposure_id}: {reason}"
         )
 
 
@@ -185,9 +185,7 @@ def list_templates(
     if as_json:
         print_json([_serialize_tile(record) for record in records])
         return
-    print(
-        f"{pluralize(len(records), 'template')}, pixels of {store.metadata.scale_arcsec} arcsec, in {store.directory}"
-    )
+    print(f"{pluralize(records, 'template')}, pixels of {store.metadata.scale_arcsec} arcsec, in {store.directory}")
     if n_mirrored := sum(record.is_mirrored for record in records):
         print(f"{n_mirrored} of them have a mirrored sky and are not used: build them again")
     for record in records[:MAX_LINES_SHOWN]:

@@ -26,7 +26,7 @@ def describe_unprocessed(results: ResultsStore, camera: Camera, day_obs: int) ->
 
     expected = {exposure for exposure, raws in enqueued.items() if raws.pipelines}
     waiting = expected - {summary.exposure for summary in summaries if not summary.is_in_progress}
-    phrases = [f"{pluralize(len(waiting), 'exposure')} not processed yet"] if waiting else []
+    phrases = [f"{pluralize(waiting, 'exposure')} not processed yet"] if waiting else []
     phrases += [f"master {kind} not built yet" for kind in _list_unbuilt_masters(results, camera, summaries)]
 
     # The newest exposures are reprocessed first, so the oldest one shows whether that has ended.
@@ -46,7 +46,7 @@ def describe_not_redone(results: ResultsStore, camera: str, days: Iterable[int])
     newest_first = [kept[exposure_id] for exposure_id in sorted(kept, reverse=True)]
     newest, *others = (str(summary.metadata.single_file_name or summary.exposure) for summary in newest_first)
     reason = next(iter(newest_first[0].not_redone.values()))
-    sentence = f"The earlier results of {pluralize(len(kept), 'exposure')} are kept; {newest} {reason}"
+    sentence = f"The earlier results of {pluralize(kept, 'exposure')} are kept; {newest} {reason}"
     return one_line(f"{sentence}. Nor could {join_first(others, limit=10)}" if others else sentence)
 
 

@@ -137,12 +137,10 @@ class NightReport(NightDigest):
             warnings.append(f"Results are missing for {pluralize(n_incomplete, 'exposure')}.")
         if self.kept:
             examples = join_with_and([self.names[exposure_id] for exposure_id in self.kept][:MAX_ALERTS_NAMED])
-            count, reason = pluralize(len(self.kept), "exposure"), next(iter(self.kept.values()))
+            count, reason = pluralize(self.kept, "exposure"), next(iter(self.kept.values()))
             warnings.append(f"Earlier results are kept for {count}, such as {examples}. {reason}")
         if self.quarantined:
-            warnings.append(
-                f"{pluralize(len(self.quarantined), 'file')} could not be used, such as {self.quarantined[0]}"
-            )
+            warnings.append(f"{pluralize(self.quarantined, 'file')} could not be used, such as {self.quarantined[0]}")
         if self.hindsight_problem:
             warnings.append(f"These are the grades that the observers saw, without hindsight: {self.hindsight_problem}")
         return warnings

@@ -40,7 +40,7 @@ def compare_outputs(
 
     undelivered = _find_undelivered(expected, actual, skipped)
     for destination, exposures in undelivered.items():
-        message = f"{pluralize(len(exposures), 'exposure')} did not arrive during the night"
+        message = f"{pluralize(exposures, 'exposure')} did not arrive during the night"
         yield Finding(FindingKind.UNDELIVERED, f"{min(exposures)} {destination}", message, math.inf, source=destination)
 
     for key, table in (replayed | recorded).items():

@@ -134,7 +134,7 @@ def _format_result_line(report: CheckReport) -> str:
     if report.is_good:
         return "the replay matches the recording"
     counts = ", ".join(f"{n} {name}" for name, n in report.count().items())
-    return f"{pluralize(len(report.findings), 'finding')}: {counts}"
+    return f"{pluralize(report.findings, 'finding')}: {counts}"
 
 
 def describe_scope(report: CheckReport) -> str:
@@ -144,7 +144,7 @@ def describe_scope(report: CheckReport) -> str:
     title = f"{manifest.title}: " if manifest.title else ""
     values = f"{report.n_values} values compared"
     if report.compares_outputs:
-        values += f", and {pluralize(len(report.expected.outputs), 'output')}"
+        values += f", and {pluralize(report.expected.outputs, 'output')}"
     if report.n_verdicts:
         values = f"{pluralize(report.n_verdicts, 'verdict')} and {values}"
     if report.is_orchestration_only:

@@ -70,7 +70,7 @@ def incident(
             overwrite=overwrite,
         )
     print(
-        f"{out}: {pluralize(recording.n_raws, 'raw')} of {pluralize(len(recording.exposures), 'exposure')}. {recording.manifest.story}"
+        f"{out}: {pluralize(recording.n_raws, 'raw')} of {pluralize(recording.exposures, 'exposure')}. {recording.manifest.story}"
     )
     if (
         not recording.manifest.is_exact

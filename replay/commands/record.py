@@ -105,7 +105,7 @@ def record(
         out.stat().st_size if out.is_file() else sum(path.stat().st_size for path in out.rglob("*") if path.is_file())
     )
     print(
-        f"{out}: {pluralize(len(recording.exposures), 'exposure')}, {pluralize(recording.n_raws, 'raw')}, {len(recording.results)} tables of results, "
+        f"{out}: {pluralize(recording.exposures, 'exposure')}, {pluralize(recording.n_raws, 'raw')}, {len(recording.results)} tables of results, "
         f"{recording.manifest.duration_s:.0f} s, {size / 1000:.0f} kB"
     )
     if recording.manifest.pixels is PixelKind.CHECKSUM:
@@ -154,7 +154,7 @@ def _match_results(
     order_backlog(collected, summaries)
     if gone:
         print(
-            f"rapid: {pluralize(len(gone), 'measured raw')} cannot be found, such as {one_line(gone[0])}",
+            f"rapid: {pluralize(gone, 'measured raw')} cannot be found, such as {one_line(gone[0])}",
             file=sys.stderr,
         )
 

@@ -156,7 +156,7 @@ def _write_recording(night: Any, path: Path) -> None:
     write_recording(recording, path, overwrite=True)
     size = path.stat().st_size if path.is_file() else sum(file.stat().st_size for file in path.iterdir())
     print(
-        f"{path}: {pluralize(len(recording.exposures), 'exposure')}, {pluralize(recording.n_raws, 'raw')}, {size / 1000:.0f} kB"
+        f"{path}: {pluralize(recording.exposures, 'exposure')}, {pluralize(recording.n_raws, 'raw')}, {size / 1000:.0f} kB"
     )
 
 

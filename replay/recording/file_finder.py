@@ -76,5 +76,5 @@ def _read_size(path: Path) -> int | None:
 def _make_error(missing: list[InputFile]) -> ConfigurationError:
     names = join_first((file.name for file in missing), MAX_NAMED_FILES)
     return ConfigurationError(
-        "archive", f"name a folder with {pluralize(len(missing), 'missing or changed file')} of the recording: {names}"
+        "archive", f"name a folder with {pluralize(missing, 'missing or changed file')} of the recording: {names}"
     )

@@ -351,7 +351,7 @@ def _describe_incident(text: str, incident: Incident) -> str:
     if (wait := incident.wait) is not None:
         story = (
             f"{story.rstrip('.')}. It took {wait.took_s:g} s from its last raw, its own jobs {wait.alone_s:g} s on "
-            f"{pluralize(wait.n_workers, 'worker')}: it waited for {pluralize(len(wait.others), 'other exposure')}."
+            f"{pluralize(wait.n_workers, 'worker')}: it waited for {pluralize(wait.others, 'other exposure')}."
         )
     if not incident.slowest:
         return story

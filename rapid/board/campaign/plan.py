@@ -149,7 +149,7 @@ def choose_exposures(
         )
         raise BadRequestError(
             f"select.campaign.{field_name}",
-            f"leaves none of the {pluralize(len(candidates), 'exposure')} of these nights",
+            f"leaves none of the {pluralize(candidates, 'exposure')} of these nights",
         )
     return sorted(chosen, key=lambda item: item.exposure_id, reverse=True)
 

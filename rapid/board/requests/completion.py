@@ -56,7 +56,7 @@ class MissingInputs(FrozenModel):
                 names_text = f"CURINDEX {join_first(self.indices, MAX_NAMES_SHOWN)}"
             parts.append(pluralize(self.n_exposures, "exposure") + (f" ({names_text})" if names_text else ""))
         parts += [
-            f"{pluralize(len(names), 'raw')} of {exposure_id} ({join_first(names, MAX_NAMES_SHOWN)})"
+            f"{pluralize(names, 'raw')} of {exposure_id} ({join_first(names, MAX_NAMES_SHOWN)})"
             for exposure_id, names in list(self.raws.items())[:3]
         ]
         if len(self.raws) > 3:

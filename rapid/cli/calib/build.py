@@ -103,7 +103,7 @@ def _is_certified(result: "CalibAnswer") -> bool:
 def _format_result(result: "CalibAnswer") -> str:
     outcome_text = "passed" if result.passed else f"did not pass ({result.outcome.replace('_', ' ')})"
     lines = [
-        f"{result.kind} of {pluralize(len(result.inputs), 'exposure')}, {pluralize(len(result.calib_ids), 'detector')}, {pluralize(result.n_amps, 'amplifier')}: {outcome_text}"
+        f"{result.kind} of {pluralize(result.inputs, 'exposure')}, {pluralize(result.calib_ids, 'detector')}, {pluralize(result.n_amps, 'amplifier')}: {outcome_text}"
     ]
     # An unconfirmed calib is stored as rejected, but may be in use. Its reason follows instead of that state.
     states = {name: f" {state}" for name, state in result.states.items() if name not in result.not_tested}

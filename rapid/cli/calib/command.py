@@ -370,7 +370,7 @@ def show(
             one_line(f"  conditions: {', '.join(f'{name} {value}' for name, value in conditions.items()) or 'unknown'}")
         )
     if record.inputs:
-        print(f"  built from {pluralize(len(record.inputs), 'exposure')}, {record.inputs[0]} to {record.inputs[-1]}")
+        print(f"  built from {pluralize(record.inputs, 'exposure')}, {record.inputs[0]} to {record.inputs[-1]}")
     if left_out := sorted(set(record.provenance.inputs if record.provenance else ()) - set(record.inputs)):
         print(f"  left out as odd or too noisy: {', '.join(map(str, left_out))}")
     for event in events:
@@ -383,7 +383,7 @@ def show(
         return
     verification = Verification.from_stored(record.verification)
     print(
-        f"  verification: {verification.outcome.value}, {len(verification.failing_amps)} of {pluralize(len(verification.amps), 'amplifier')} failed"
+        f"  verification: {verification.outcome.value}, {len(verification.failing_amps)} of {pluralize(verification.amps, 'amplifier')} failed"
     )
     for line in _format_tests(verification, show_passed=show_passed):
         print(f"  {line}")

@@ -38,14 +38,14 @@ def _check_calib_or_exposure(calib_id: str, exposure: str | None) -> None:
 def _format_affected(affected: AffectedCalibsAndResults) -> str:
     bad_inputs = ", ".join(map(str, (*affected.calibs, *affected.exposures)[:5]))
     lines = [f"What depends on {bad_inputs}{' and more' if len(affected.calibs) > 5 else ''}:"]
-    lines.append(f"{pluralize(len(affected.derived_calibs), 'affected calib')}")
+    lines.append(f"{pluralize(affected.derived_calibs, 'affected calib')}")
     lines += [
         f"  stage {calib.stage}  {calib.calib_id:60} {calib.status:11} with {', '.join(calib.because_of[:3])}"
         for calib in affected.derived_calibs[:MAX_LINES_SHOWN]
     ]
     lines.append(f"{pluralize(affected.n_results, 'affected result')} of {pluralize(affected.n_exposures, 'exposure')}")
     lines += [
-        f"  {batch.exposure}  {batch.pipeline:14} {batch.run:20} {pluralize(len(batch.detectors), 'detector')}"
+        f"  {batch.exposure}  {batch.pipeline:14} {batch.run:20} {pluralize(batch.detectors, 'detector')}"
         for batch in affected.batches[:MAX_LINES_SHOWN]
     ]
     if len(affected.derived_calibs) > MAX_LINES_SHOWN or len(affected.batches) > MAX_LINES_SHOWN:
@@ -105,7 +105,7 @@ def exclude(
     for calib_id in sorted(set(ids) - {record.calib_id for record in changed_calibs})[:MAX_LINES_SHOWN]:
         print_note(f"{calib_id} {'was not withdrawn' if undo else 'was not in use'}: nothing changed")
     # With --undo, the count also includes the calibs that had been withdrawn because they were built from these.
-    print(f"{pluralize(len(changed_calibs), 'calib')} {'certified again' if undo else 'withdrawn'}")
+    print(f"{pluralize(changed_calibs, 'calib')} {'certified again' if undo else 'withdrawn'}")
 
 
 def redo(
@@ -146,12 +146,12 @@ def redo(
     if record.answer is not None and record.answer.redo is not None and not as_json:
         redo_result = record.answer.redo
         print(
-            f"{redo_result.n_redone} of {pluralize(redo_result.n_results, 'result')} redone, of {pluralize(len(redo_result.exposures), 'exposure')}"
+            f"{redo_result.n_redone} of {pluralize(redo_result.n_results, 'result')} redone, of {pluralize(redo_result.exposures, 'exposure')}"
         )
         for old_calib_id, new_calib_id in list(redo_result.rebuilt.items())[:MAX_LINES_SHOWN]:
             print(f"  {old_calib_id} -> {new_calib_id}")
         for batch, reasons in list(_group_by_batch(redo_result.not_redone).items())[:MAX_LINES_SHOWN]:
-            print(f"  not redone: {batch}, {pluralize(len(reasons), 'detector')}: {reasons[0]}")
+            print(f"  not redone: {batch}, {pluralize(reasons, 'detector')}: {reasons[0]}")
     if record.state is not RequestState.DONE or record.answer is None or not record.answer.is_complete:
         raise typer.Exit(EXIT_NOT_DONE)
 

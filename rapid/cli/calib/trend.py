@@ -77,7 +77,7 @@ def _format_histories(histories: "list[SeriesHistory]") -> list[str]:
     for history in histories:
         unit = f" [{history.unit}]" if history.unit else ""
         lines.append(
-            f"{history.detector_name}: {history.key.title}{unit}, {pluralize(len(history.exposures), 'exposure')}, {history.days[0]} to {history.days[-1]}"
+            f"{history.detector_name}: {history.key.title}{unit}, {pluralize(history.exposures, 'exposure')}, {history.days[0]} to {history.days[-1]}"
         )
         for amp, values in sorted(history.amps.items()):
             sorted_values = sorted(value for value in values if value is not None)

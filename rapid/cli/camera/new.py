@@ -139,9 +139,9 @@ def describe_other_files(others: Sequence[Path], *, limit: int = 10) -> Iterator
     if files:
         rest = ", ".join(f"{count} {ending}" for ending, count in endings.most_common(5))
         names = ", ".join(map(str, files[:limit])) + (f" and {endings.total()} more ({rest})" if rest else "")
-        yield f"Skipped for not being named like a raw: {pluralize(len(files), 'file')} ({names})."
+        yield f"Skipped for not being named like a raw: {pluralize(files, 'file')} ({names})."
     if folders:
-        yield f"Not searched: {pluralize(len(folders), 'hidden folder')} or recycle bin, such as {folders[0]}."
+        yield f"Not searched: {pluralize(folders, 'hidden folder')} or recycle bin, such as {folders[0]}."
 
 
 def infer_camera(paths: Iterable[Path], folder: Path, *, name: str = "", has_rig: bool = True) -> InferredCamera:

@@ -163,9 +163,7 @@ def _recover(cleaner: "Cleanup", stores: Stores, *, as_json: bool) -> list[str]:
     if as_json:
         print_json({"exposures": sorted(recovery.exposures), "calibs": recovery.calibs, "errors": recovery.errors})
     else:
-        print(
-            f"Recovered {pluralize(len(recovery.exposures), 'exposure')} and {pluralize(len(recovery.calibs), 'calib')}."
-        )
+        print(f"Recovered {pluralize(recovery.exposures, 'exposure')} and {pluralize(recovery.calibs, 'calib')}.")
         if recovery.calibs:
             print("The calibs are withdrawn. Use `rapid calib certify` for those that are to be applied again.")
     return recovery.errors

@@ -96,7 +96,7 @@ class CleanupReport:
 def format_deletion(record: DeletionRecord) -> list[str]:
     """Return a line that says when, why and by whom files were deleted, followed by a line for each file."""
     period = "" if record.retention_days is None else f" after {pluralize(record.retention_days, 'day')}"
-    amount = f"{pluralize(len(record.files), 'file')} ({format_size(sum(record.files.values()))})"
+    amount = f"{pluralize(record.files, 'file')} ({format_size(sum(record.files.values()))})"
     action = f"deleted {amount}" if record.is_finished else f"was interrupted while it deleted {amount}"
     label = next((category.label for category in FileCategory if category == record.category), record.category)
     heading = f"{record.at:%Y-%m-%d %H:%M:%S} UTC  {record.author} {action}: {label}{period}"

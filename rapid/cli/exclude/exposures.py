@@ -186,7 +186,7 @@ def add_rule(
             return
         for entry, finding in matches[:MAX_LINES_SHOWN]:
             print(f"{entry.exposure}/{entry.detector_name}  {finding}")
-        print(f"the rule would exclude {pluralize(len(matches), 'exposure')} of single detectors")
+        print(f"the rule would exclude {pluralize(matches, 'exposure')} of single detectors")
         return
     rule, added = store.add(
         stores.camera.name,

@@ -214,4 +214,4 @@ def _remove(stores: Stores, nights: tuple[int, int], *, dry_run: bool, as_json: 
         print_json({str(day_obs): count for day_obs, count in counts.items()})
         return
     visits, verb = pluralize(sum(counts.values()), "imported visit"), "Would remove" if dry_run else "Removed"
-    print(f"{verb} {visits} of {stores.camera.name} in {pluralize(len(counts), 'night')}.")
+    print(f"{verb} {visits} of {stores.camera.name} in {pluralize(counts, 'night')}.")

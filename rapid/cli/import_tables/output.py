@@ -51,13 +51,13 @@ def describe_night(night: "NightOutcome") -> str:
 def print_report(report: "ImportReport") -> None:
     """Print the totals, the alerts that would have fired, and the agreement with the rejected visits."""
     visits = pluralize(sum(night.n_visits for night in report.nights), "visit")
-    total = f"{visits} of {pluralize(len(report.nights), 'night')}"
+    total = f"{visits} of {pluralize(report.nights, 'night')}"
     print(f"Imported {total}." if report.is_stored else f"Judged {total}. Nothing was stored.")
     if report.is_stored:
         print("These are the grades at the time. The night report judges with hindsight, which can change some.")
     alerts = [(rule, alert) for night in report.nights for rule, calls in night.alerts.items() for alert in calls]
     by_rule = _list_counts(Counter(rule for rule, _ in alerts))
-    print(f"\n{pluralize(len(alerts), 'alert')} would have fired{f': {by_rule}' if alerts else '.'}")
+    print(f"\n{pluralize(alerts, 'alert')} would have fired{f': {by_rule}' if alerts else '.'}")
     _print_some([_describe_alert(alert) for _, alert in sorted(alerts, key=lambda pair: pair[1].at)])
     if report.agreement is not None:
         _print_agreement(report.agreement)

@@ -92,7 +92,7 @@ def grade_nights(stores: Stores, nights: int | range, *, target: str | None) -> 
         label = nights if isinstance(nights, int) else f"{nights[0]}..{nights[-1]}"
         raise NotFoundError("night", label, ", ".join(map(str, known[:MAX_KNOWN_SHOWN])))
     settled, graded = settle_nights(stores, days), {}
-    with show_progress(f"Reading {pluralize(len(days), 'night')}", len(days)) as advance:
+    with show_progress(f"Reading {pluralize(days, 'night')}", len(days)) as advance:
         for day_obs in days:
             graded[day_obs] = settled.read_grades(day_obs)
             advance()

@@ -80,7 +80,7 @@ def report(
     if as_json:
         print_json(season or reports[0])
     elif html is not None:
-        print(f"report of {pluralize(len(reports), 'night') if season else nights} written to {html}")
+        print(f"report of {pluralize(reports, 'night') if season else nights} written to {html}")
     else:
         print(describe_season(season) if season else describe_report(reports[0]))
 
@@ -179,7 +179,7 @@ def judge(
         print(f"{name_exposure(summary.exposure, summary.info)} {one_line(verdict.description)}{change}")
     n_changed = sum(stored_grade is not verdict.judgement for _, stored_grade, verdict in rows)
     night_note = f" in the night of {day_obs}" if is_default_night else ""
-    total = f"{n_changed} of {pluralize(len(rows), 'grade')} would change{night_note}."
+    total = f"{n_changed} of {pluralize(rows, 'grade')} would change{night_note}."
     print(total if rows else f"{day_obs} has no stored features.")
 
 

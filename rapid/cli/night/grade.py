@@ -61,12 +61,10 @@ def grade(
     if choice is GradeChoice.COMPUTED:
         entries = [entry for entry in log.entries(camera, with_verdict=True) if entry.exposure_id in computed]
         log.retract_all(camera, [entry.id for entry in entries], by=whoami(), now=stores.now)
-        print(
-            f"Removed the observer's grade of {pluralize(len({entry.exposure_id for entry in entries}), 'exposure')}."
-        )
+        print(f"Removed the observer's grade of {pluralize({entry.exposure_id for entry in entries}, 'exposure')}.")
     else:
         log.grade(camera, computed, Judgement(choice.value), author=whoami(), now=stores.now, text=reason)
-        print(f"Graded {pluralize(len(computed), 'exposure')} {choice.capitalize()}. The grade `computed` undoes this.")
+        print(f"Graded {pluralize(computed, 'exposure')} {choice.capitalize()}. The grade `computed` undoes this.")
     for day_obs, _ in groupby(sorted(computed), exposure_id_to_day_obs):
         stores.notify("log_changed", what="graded", day_obs=day_obs)
 

@@ -134,7 +134,7 @@ class _RawSearch:
             print_note(f"{file} {'has been replaced by another file' if Path(file).exists() else 'is missing'}")
         if missing_files:
             print_note(
-                f"cannot find {pluralize(len(missing_files), 'raw')}; name the folder to which you have moved your files "
+                f"cannot find {pluralize(missing_files, 'raw')}; name the folder to which you have moved your files "
                 "with --archive, or list all that are missing with --json"
             )
 

@@ -56,7 +56,7 @@ def settle_nights(stores: Stores, days: Collection[int]) -> SettledNights:
         errors = dict.fromkeys(stores.results.due_nights(stores.camera.name), error.message)
 
     if unsettled := sorted(errors.keys() & days):
-        count, reason = pluralize(len(unsettled), "night"), errors[unsettled[0]].partition("\n")[0]
+        count, reason = pluralize(unsettled, "night"), errors[unsettled[0]].partition("\n")[0]
         print_note(f"the grades of {count} from {unsettled[0]} on may be incomplete, and are not stored: {reason}")
     requirements = find_requirements(stores.settings)
     return SettledNights(stores.results, stores.camera, requirements=requirements, unsettled=unsettled)

@@ -221,7 +221,7 @@ def _find_causes_of_delay(job_queue: Any, due: dict[int, str | None]) -> list[st
     if foreign := [event for event in events if event.data.get("code") == WrongCameraError.code]:
         file = split_uri(str(foreign[0].data.get("uri")))[0]
         lines.append(
-            f"{pluralize(len(foreign), 'file')} of another camera quarantined, the last is {file}: "
+            f"{pluralize(foreign, 'file')} of another camera quarantined, the last is {file}: "
             f"{foreign[0].data.get('reason')}. If a driver has renamed your camera, add the new name to `aliases` in "
             "its definition, and restart. For another camera, restart with --camera and the file that `rapid camera new "
             "FILE` writes"
@@ -314,7 +314,7 @@ def status(
                 _format_newest_exposure(newest_exposure, camera, recent),
                 _format_problems_and_alerts(problems, alerts),
             ]
-            sections += [[f"The grades of {pluralize(len(due), 'night')} are being renewed."]] if due else []
+            sections += [[f"The grades of {pluralize(due, 'night')} are being renewed."]] if due else []
             sections += [[disk.describe() for disk in without_alert if not disk.is_nearly_full]]
             sections += [_format_queues_and_workers(job_queue.status())] if verbose else []
             return "\n\n".join("\n".join(section) for section in sections if section)

@@ -72,9 +72,7 @@ class AmpRow(FiniteFrozenModel):
     def _check_flips(self) -> "AmpRow":
         for axis, flips in (("x", self.flip_x), ("y", self.flip_y)):
             if isinstance(flips, tuple) and len(flips) != len(self.amps):
-                raise ValueError(
-                    f"flip_{axis} has {pluralize(len(flips), 'value')} for {pluralize(len(self.amps), 'amp')}"
-                )
+                raise ValueError(f"flip_{axis} has {pluralize(flips, 'value')} for {pluralize(self.amps, 'amp')}")
         return self
 
 

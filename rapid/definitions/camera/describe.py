@@ -31,7 +31,7 @@ def describe(camera: Camera) -> str:
     n_amps = sum(len(detector.amps) for detector in camera.detectors)
     x_min, x_max, y_min, y_max = extent_mm(camera)
     lines = [
-        f"{camera.name}: {pluralize(len(camera.detectors), 'detector')}, {pluralize(len(rafts), 'raft')}, {pluralize(n_amps, 'amplifier')}",
+        f"{camera.name}: {pluralize(camera.detectors, 'detector')}, {pluralize(rafts, 'raft')}, {pluralize(n_amps, 'amplifier')}",
         f"  aliases           {', '.join(camera.aliases) or 'none'}",
         f"  obs id prefix     {camera.code}_",
         f"  focal plane       {x_max - x_min:.1f} x {y_max - y_min:.1f} mm, f/{camera.f_ratio:g}",

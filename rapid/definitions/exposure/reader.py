@@ -54,7 +54,7 @@ def read_info(
         file_name=split_uri(uri)[0],
     )
     if not images:
-        raise CorruptRawError(f"no image among {pluralize(len(structure.hdus), 'HDU')}", n_hdus=len(structure.hdus))
+        raise CorruptRawError(f"no image among {pluralize(structure.hdus, 'HDU')}", n_hdus=len(structure.hdus))
     if is_named_as_flat(info, split_uri(uri)[0]):
         info = retype_flat(info, structure, camera_in_mode(camera or load_camera(info.camera), info.readout_mode))
     return info, structure

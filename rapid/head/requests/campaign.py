@@ -290,7 +290,7 @@ class CampaignRequestHandler(RequestHandler):
             names = ", ".join(self._detector_name(detector) for detector in sorted(missing)[:4]) + (
                 " ..." if len(missing) > 4 else ""
             )
-            reason = f"{len(missing)} of {pluralize(len(request_batch.requested_detectors), 'detector')} ({names}): {missing[first_detector]}"
+            reason = f"{len(missing)} of {pluralize(request_batch.requested_detectors, 'detector')} ({names}): {missing[first_detector]}"
             self._tally.add_failure(request_batch.key.exposure_id, request_batch.key.pipeline, reason, len(missing))
 
     def _detector_name(self, detector: int) -> str:

@@ -47,7 +47,7 @@ def report_texts(
 
 
 def _describe_night(night: Night, *, camera: Camera, day_obs: int) -> str:
-    lines = [f"{camera.name}, night of {day_obs}: {pluralize(len(night.exposures), 'exposure')}"]
+    lines = [f"{camera.name}, night of {day_obs}: {pluralize(night.exposures, 'exposure')}"]
     counts = Counter(summary.image_type for summary in night.exposures)
     lines += [f"  {image_type}: {n}" for image_type, n in sorted(counts.items())]
     bands = Counter(summary.metadata.band or "no filter" for summary in night.sky)
@@ -83,7 +83,7 @@ def _describe_quality(night: Night) -> str:
 def _describe_processing(night: Night) -> str:
     if not night.exposures:
         return ""
-    lines = [f"Processed: {night.n_complete} of {pluralize(len(night.exposures), 'exposure')} with every detector"]
+    lines = [f"Processed: {night.n_complete} of {pluralize(night.exposures, 'exposure')} with every detector"]
     for summary in night.exposures:
         if summary.n_finished < summary.n_expected:
             states = [status.state for status in summary.detectors.values()]

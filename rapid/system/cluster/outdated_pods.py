@@ -41,7 +41,7 @@ def replace_outdated_pods(cluster: Cluster, *, dry_run: bool, report: Callable[[
         outdated = find_outdated_pods(group, pods)
         n_evicted = 0 if dry_run else _evict_within_budget(cluster, outdated)
         if outdated:
-            report(f"{group.name}: evicted {n_evicted} of {pluralize(len(outdated), 'outdated pod')}")
+            report(f"{group.name}: evicted {n_evicted} of {pluralize(outdated, 'outdated pod')}")
 
 
 def _evict_within_budget(cluster: Cluster, pods: list[Pod]) -> int:

@@ -160,7 +160,7 @@ def drain(cluster: Cluster, pods: Sequence[Pod], *, timeout_s: float, report: Pr
         return not waiting and not evicted_ids & {pod.uid or pod.name for pod in current_pods}
 
     try:
-        cluster.wait_for(are_gone, timeout_s=timeout_s, what=f"{pluralize(len(pods), 'pod')} gone")
+        cluster.wait_for(are_gone, timeout_s=timeout_s, what=f"{pluralize(pods, 'pod')} gone")
     except StoreError as error:
         if waiting:
             names = ", ".join(pod.name for pod in waiting)
@@ -188,7 +188,7 @@ def roll_out(
     """
     first_ordinal = max(group.n_desired - canary.n_pods, 0)
     report(
-        f"{group.name}: {canary.n_pods} of {pluralize(group.n_desired, 'pod')} first, {pluralize(len(canary.detectors), 'detector')}"
+        f"{group.name}: {canary.n_pods} of {pluralize(group.n_desired, 'pod')} first, {pluralize(canary.detectors, 'detector')}"
     )
     cluster.set_version(group.name, image=image, partition=first_ordinal)
     comparison = None
