@@ -172,7 +172,7 @@ def fit_sites(
         raise ValueError(f"donuts of different optics or filters: {sorted(optics_and_bands)}")
     ((optics, band),) = optics_and_bands
     pairs = {name: pair_donuts(extra.donuts, intra.donuts, n_pairs) for name, (extra, intra) in files.items()}
-    n_possible = sum(map(len, pairs.values()))
+    n_possible = sum(len(site_pairs) for site_pairs in pairs.values())
     begin = time.monotonic()
 
     def try_fit(task: tuple[str, FittedDonut, FittedDonut]) -> FittedPair | str | None:

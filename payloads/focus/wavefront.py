@@ -210,7 +210,7 @@ def _minimise_chi2(
 
     parameters, damping, has_converged = np.clip(start, lower, upper), INITIAL_DAMPING, False
     residuals, chi2 = evaluate(parameters)
-    n_pixels, chi2_at_jacobians = sum(map(len, residuals)), math.inf
+    n_pixels, chi2_at_jacobians = sum(len(values) for values in residuals), math.inf
     signal = sum(float((donut.normalise_residuals(0.0) ** 2).sum()) for donut in donuts) - n_pixels
     max_change = max(min(MAX_CHANGE_PER_PIXEL * n_pixels, MAX_CHANGE_OF_SIGNAL * signal), 0.0)
     for _ in range(MAX_EVALUATIONS):

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from rapid.base.runtime.mappings import list_first_items
 from rapid.base.text.name_lists import join_first
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
@@ -189,7 +188,7 @@ def _format_details(record: RequestRecord) -> str:
         )
         if result.n_before:
             lines.append(f"  {result.n_before} were already done")
-        lines += [f"  {location}: {reason}" for location, reason in list_first_items(result.not_done, MAX_LINES_SHOWN)]
+        lines += [f"  {location}: {reason}" for location, reason in list(result.not_done.items())[:MAX_LINES_SHOWN]]
         if len(result.not_done) > MAX_LINES_SHOWN:
             lines.append("  ... (--json prints all)")
     return "\n".join(lines)

@@ -12,7 +12,6 @@ from typing import Any
 import typer
 from typer.core import TyperGroup
 
-from rapid.base.runtime.mappings import list_first_items
 from rapid.cli.config_option import OPTION, move_option_first
 from rapid.cli.former_spellings import add_former_spellings
 from rapid.cli.placeholders import use_plain_placeholders
@@ -165,7 +164,7 @@ class RapidGroup(FullSummaryGroup):
 
     def list_sections(self, ctx: Any) -> dict[str, list[str]]:
         """Return the names of the commands under each heading; those that other programs add come last."""
-        shown = list_first_items(SECTIONS, None if ctx.meta.get(SHOWS_ALL_COMMANDS) else 1)
+        shown = list(SECTIONS.items())[: None if ctx.meta.get(SHOWS_ALL_COMMANDS) else 1]
         sections = {heading: [name for name in names if name in self.commands] for heading, names in shown}
         listed = {name for names in SECTIONS.values() for name in names}
         return sections | {"Other commands": [name for name in self.commands if name not in listed]}

@@ -8,7 +8,6 @@ from typing import Annotated, Any
 
 import typer
 
-from rapid.base.runtime.mappings import list_first_items
 from rapid.base.text.plain_text import one_line
 from rapid.base.text.plurals import pluralize
 from rapid.board.requests.models import RequestRecord, RequestSpec, RequestState, request_schema
@@ -287,7 +286,7 @@ def _format_details(record: RequestRecord) -> str:
         lines += [f"      {one_line(exposure.verdict.description)}"] if exposure.verdict else []
         if exposure.verdict and exposure.current_grade not in {None, exposure.verdict.judgement}:
             lines.append(f"      The grade that counts now is {exposure.current_grade}.")
-        lines += [f"      {name}: {reason}" for name, reason in list_first_items(exposure.not_finished, 10)]
+        lines += [f"      {name}: {reason}" for name, reason in list(exposure.not_finished.items())[:10]]
     lines += [f"  {exposure_id}  did not arrive" for exposure_id in result.missing[:20]]
     if result.lacking is not None:
         lines.append(f"  missing: {result.lacking.describe()}")

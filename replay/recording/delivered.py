@@ -62,7 +62,7 @@ class DeliveryLog:
     @property
     def n_raws(self) -> int:
         """Number of raws, without duplicates."""
-        return sum(map(len, self.raws.values()))
+        return sum(len(raws) for raws in self.raws.values())
 
     @property
     def last_raw_s(self) -> dict[int, float]:

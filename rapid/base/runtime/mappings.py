@@ -49,14 +49,3 @@ def get_text(mapping: Mapping[str, object], key: str) -> str:
     ['clouds', '', '']
     """
     return str(mapping.get(key) or "")
-
-
-def list_first_items(mapping: Mapping[K, V], limit: int | None) -> list[tuple[K, V]]:
-    """Return the first items of a mapping, or all of them if the limit is None.
-
-    Examples
-    --------
-    >>> list_first_items({"g": 3, "r": 5, "i": 1}, 2)
-    [('g', 3), ('r', 5)]
-    """
-    return list(mapping.items())[:limit]

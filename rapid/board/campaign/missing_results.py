@@ -36,7 +36,7 @@ class MissingResults(FrozenModel):
     @property
     def n_missing(self) -> int:
         """Number of detectors without a result."""
-        return sum(map(len, self.reasons.values()))
+        return sum(len(names) for names in self.reasons.values())
 
 
 class MissingResultsReport(FrozenModel):
@@ -84,7 +84,7 @@ def find_missing_results(
     for campaign_exposure in sorted(run_exposures, key=lambda exposure: exposure.exposure_id):
         exposure_id = campaign_exposure.exposure_id
         finished = results.finished_detectors(camera.name, exposure_id, run=run)
-        n_results += sum(map(len, finished.values()))
+        n_results += sum(len(detectors) for detectors in finished.values())
         n_raws += len(campaign_exposure.raws.raws) + len(campaign_exposure.raws.guiders)
         failure_messages = {
             row["detector"]: str(row["message"]) for row in results.failures(camera.name, exposure=exposure_id)

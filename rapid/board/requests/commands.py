@@ -18,7 +18,6 @@ from typing import Any
 import pydantic_core
 from pydantic import ValidationError
 
-from rapid.base.runtime.mappings import list_first_items
 from rapid.base.runtime.numbers import clamp
 from rapid.base.text.stored_records import read_record
 from rapid.board.requests.errors import QueueFullError
@@ -98,9 +97,7 @@ class InboxEntry:
         if not isinstance(document, dict):
             return {}
         return {
-            str(name)[:60]: str(value)[:4000]
-            for name, value in list_first_items(document, 30)
-            if name != PACKED_JSON_KEY
+            str(name)[:60]: str(value)[:4000] for name, value in list(document.items())[:30] if name != PACKED_JSON_KEY
         }
 
 

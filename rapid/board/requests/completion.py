@@ -9,7 +9,6 @@ from enum import StrEnum
 
 from pydantic import Field
 
-from rapid.base.runtime.mappings import list_first_items
 from rapid.base.text.name_lists import join_first
 from rapid.base.text.plurals import pluralize
 from rapid.documents import FrozenModel
@@ -58,7 +57,7 @@ class MissingInputs(FrozenModel):
             parts.append(pluralize(self.n_exposures, "exposure") + (f" ({names_text})" if names_text else ""))
         parts += [
             f"{pluralize(names, 'raw')} of {exposure_id} ({join_first(names, MAX_NAMES_SHOWN)})"
-            for exposure_id, names in list_first_items(self.raws, 3)
+            for exposure_id, names in list(self.raws.items())[:3]
         ]
         if len(self.raws) > 3:
             parts.append(f"raws of {pluralize(len(self.raws) - 3, 'more exposure')}")

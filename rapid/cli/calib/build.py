@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING, Annotated, Any
 
 import typer
 
-from rapid.base.runtime.mappings import list_first_items
 from rapid.base.text.plurals import pluralize
 from rapid.cli.calib.trend import parse_detector
 from rapid.cli.exposure_names import EXPOSURES_HELP, resolve_exposures
@@ -110,7 +109,7 @@ def _format_result(result: "CalibAnswer") -> str:
     states = {name: f" {state}" for name, state in result.states.items() if name not in result.not_tested}
     lines += [
         f"  {name}: {calib_id}{states.get(name, '')}"
-        for name, calib_id in list_first_items(result.calib_ids, MAX_LINES_SHOWN)
+        for name, calib_id in list(result.calib_ids.items())[:MAX_LINES_SHOWN]
     ]
     for failure in result.failures[:MAX_LINES_SHOWN]:
         location = f"{failure.detector} {failure.amp}".rstrip()
@@ -119,7 +118,7 @@ def _format_result(result: "CalibAnswer") -> str:
             if failure.value is not None and failure.limit is not None
             else f"  {location} {failure.test}"
         )
-    lines += [f"  {name}: {reason}" for name, reason in list_first_items(result.not_tested, MAX_LINES_SHOWN)]
+    lines += [f"  {name}: {reason}" for name, reason in list(result.not_tested.items())[:MAX_LINES_SHOWN]]
     # A build that reproduces a withdrawn or rejected calib does not certify it again, so say how to do that.
     # Calibs that failed verification are left out here, because they are listed above.
     passed_detectors = result.calib_ids.keys() - result.failing_amps.keys() - result.not_tested.keys()

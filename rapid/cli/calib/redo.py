@@ -4,7 +4,6 @@ from typing import Annotated
 
 import typer
 
-from rapid.base.runtime.mappings import list_first_items
 from rapid.base.text.plurals import pluralize
 from rapid.board.requests.models import RequestState
 from rapid.cli.exposure_names import resolve_exposure
@@ -149,9 +148,9 @@ def redo(
         print(
             f"{redo_result.n_redone} of {pluralize(redo_result.n_results, 'result')} redone, of {pluralize(redo_result.exposures, 'exposure')}"
         )
-        for old_calib_id, new_calib_id in list_first_items(redo_result.rebuilt, MAX_LINES_SHOWN):
+        for old_calib_id, new_calib_id in list(redo_result.rebuilt.items())[:MAX_LINES_SHOWN]:
             print(f"  {old_calib_id} -> {new_calib_id}")
-        for batch, reasons in list_first_items(_group_by_batch(redo_result.not_redone), MAX_LINES_SHOWN):
+        for batch, reasons in list(_group_by_batch(redo_result.not_redone).items())[:MAX_LINES_SHOWN]:
             print(f"  not redone: {batch}, {pluralize(reasons, 'detector')}: {reasons[0]}")
     if record.state is not RequestState.DONE or record.answer is None or not record.answer.is_complete:
         raise typer.Exit(EXIT_NOT_DONE)

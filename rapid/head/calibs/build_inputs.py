@@ -208,7 +208,7 @@ def explain_unusable(exposure_ids: tuple[int, ...], excluded: Mapping[int, str],
     for exposure in exposure_ids:
         if exposure in excluded:
             reasons.setdefault(excluded[exposure], []).append(exposure)
-    n_left = len(exposure_ids) - sum(map(len, reasons.values()))
+    n_left = len(exposure_ids) - sum(len(exposures) for exposures in reasons.values())
     if n_left == 0:
         return f"{NO_USABLE_INPUT}: {'; '.join(reasons)}"[:300]
     details = "; ".join(f"{', '.join(map(str, exposures[:5]))}: {reason}" for reason, exposures in reasons.items())

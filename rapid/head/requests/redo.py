@@ -9,7 +9,6 @@ from typing import Any
 
 import structlog
 
-from rapid.base.runtime.mappings import list_first_items
 from rapid.board.requests.answers import RedoAnswer, RequestAnswer
 from rapid.board.requests.archive import RequestArchive
 from rapid.board.requests.models import PROMPT, Progress, RequestFault, RequestRecord, RequestState
@@ -201,8 +200,8 @@ class RedoRequestHandler(RequestHandler):
             n_results=plan.affected.n_results,
             n_redone=sum(len(batch.done_detectors) for batch in ended),
             exposures=tuple(sorted({batch.affected_batch.exposure for batch in ended if batch.done_detectors})),
-            rebuilt=dict(list_first_items(rebuilt, MAX_REPORTED_ENTRIES)),
-            not_redone=dict(list_first_items(plan.not_redone, MAX_REPORTED_ENTRIES)),
+            rebuilt=dict(list(rebuilt.items())[:MAX_REPORTED_ENTRIES]),
+            not_redone=dict(list(plan.not_redone.items())[:MAX_REPORTED_ENTRIES]),
         )
 
     async def end(self, state: RequestState, fault: RequestFault | None, *, reason: str = "") -> None:

@@ -11,7 +11,6 @@ from typing import Any
 
 from payloads.measured import as_finite_float
 from payloads.verdict.verdict import Judgement
-from rapid.base.runtime.mappings import list_first_items
 from rapid.definitions.camera.store import load_camera
 from rapid.definitions.exposure.ids import exposure_id_to_seq_num
 from rapid.definitions.exposure.skipped_detectors import detectors_not_read_out
@@ -106,7 +105,7 @@ def fold_out(shown: str, entries: Mapping[str, object]) -> dict[str, FlatValue]:
     RubinTV shows booleans in a fold-out as blanks, so they are converted to text.
     """
     cell: dict[str, FlatValue] = {"DISPLAY_VALUE": shown}
-    for name, value in list_first_items(entries, MAX_FOLD_OUT_ENTRIES):
+    for name, value in list(entries.items())[:MAX_FOLD_OUT_ENTRIES]:
         flattened = to_scalar(value, digits=6)
         cell[str(to_scalar(name)) or "-"] = str(flattened) if isinstance(flattened, bool) else flattened
     if len(entries) > MAX_FOLD_OUT_ENTRIES:
@@ -167,7 +166,7 @@ def _merge_fold_outs(
         if name == "DISPLAY_VALUE":
             continue
         joined[name if name not in joined else f"{name} ({pipeline})"] = value
-    return dict(list_first_items(joined, MAX_FOLD_OUT_ENTRIES + 2))
+    return dict(list(joined.items())[: MAX_FOLD_OUT_ENTRIES + 2])
 
 
 def find_product(spec: ChannelSpec, summary: ExposureSummary) -> tuple[str, str] | None:
