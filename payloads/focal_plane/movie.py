@@ -86,7 +86,7 @@ def format_caption(summary: MeasuredExposure) -> str:
 
 def choose_frame_rate(n_frames: int) -> int:
     """Return the frames per second for a movie with this number of frames."""
-    return clamp(MIN_FRAME_RATE, round(n_frames / MAX_DURATION_S), MAX_FRAME_RATE)
+    return clamp(round(n_frames / MAX_DURATION_S), MIN_FRAME_RATE, MAX_FRAME_RATE)
 
 
 class FrameStore:

@@ -237,7 +237,7 @@ def _mean_by_area(plane: NDArray[Any]) -> Array:
 
 def _measure_sky_columns(measured: MeasuredImage) -> Columns:
     sky, size = measured.quality.sky, (SKY_SAMPLES_PER_SIDE, SKY_SAMPLES_PER_SIDE)
-    smooth_sky_e = measured.gain * (cv2.resize(sky.level_map, size))
+    smooth_sky_e = measured.gain * cv2.resize(sky.level_map, size)
     if not measured.is_level_known:
         smooth_sky_e += (measured.gain * (sky.noise or 0.0)) ** 2 - measured.gain * (sky.level or 0.0)
     median_sky_e = max(median(smooth_sky_e), MIN_SKY_E)

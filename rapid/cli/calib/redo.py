@@ -38,7 +38,7 @@ def _check_calib_or_exposure(calib_id: str, exposure: str | None) -> None:
 def _format_affected(affected: AffectedCalibsAndResults) -> str:
     bad_inputs = ", ".join(map(str, (*affected.calibs, *affected.exposures)[:5]))
     lines = [f"What depends on {bad_inputs}{' and more' if len(affected.calibs) > 5 else ''}:"]
-    lines.append(f"{pluralize(affected.derived_calibs, 'affected calib')}")
+    lines.append(pluralize(affected.derived_calibs, "affected calib"))
     lines += [
         f"  stage {calib.stage}  {calib.calib_id:60} {calib.status:11} with {', '.join(calib.because_of[:3])}"
         for calib in affected.derived_calibs[:MAX_LINES_SHOWN]

@@ -34,7 +34,7 @@ def compute_sky_values(info: Mapping[str, Any], camera: Camera) -> dict[str, flo
         sidereal_deg = Site(camera.latitude_deg, camera.longitude_deg).sidereal_time_deg(begin_utc)
         values["sidereal_time_h"] = sidereal_deg % 360.0 / 15.0
         if ra_deg is not None:
-            values["hour_angle_h"] = (wrap_to_180_deg(sidereal_deg - ra_deg)) / 15.0
+            values["hour_angle_h"] = wrap_to_180_deg(sidereal_deg - ra_deg) / 15.0
     if ra_deg is not None and dec_deg is not None:
         longitude, latitude = erfa.eqec06(erfa.DJ00, 0.0, math.radians(ra_deg), math.radians(dec_deg))
         values["ecliptic_longitude_deg"] = math.degrees(longitude)
