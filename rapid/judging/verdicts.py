@@ -12,6 +12,7 @@ from pathlib import Path
 
 import structlog
 
+from payloads.verdict.causes import SHAPE_GROUPS
 from payloads.verdict.dark_sky import with_dark_sky
 from payloads.verdict.features.extract import extract_features
 from payloads.verdict.features.inputs import ReferenceExposure
@@ -247,12 +248,18 @@ def _find_position(summary: ExposureSummary) -> tuple[int, int]:
 def _has_lost_comparison(revised: Verdict, stored: Verdict | None) -> bool:
     """Return whether a verdict lacks a comparison that the stored one had, and has found nothing worse in return.
 
-    This happens if observers have since flagged the exposures that it was compared with.
+    This happens if observers have since flagged the exposures that it was compared with, or if they arrived in another order.
     """
     if stored is None or SEVERITY.index(revised.judgement) > SEVERITY.index(stored.judgement):
         return False
     missing_now, missing_then = ({entry.code for entry in verdict.not_measured} for verdict in (revised, stored))
-    return not COMPARISON_CODES.isdisjoint(missing_now - missing_then)
+    lost = COMPARISON_CODES & (missing_now - missing_then)
+
+    # The lack of fluxes to compare cannot have improved a grade that was due only to the shapes of the stars.
+    groups = {cause.kind.spec.group for cause in stored.causes_to_correct}
+    if revised.judgement is not stored.judgement and groups and groups <= SHAPE_GROUPS:
+        lost -= {UnmeasuredCode.TRANSPARENCY}
+    return bool(lost)
 
 
 def judge_with_hindsight(

@@ -154,6 +154,25 @@ def test_flagging_every_clear_exposure_does_not_make_a_cloudy_one_good(results):
     assert graded_exposures(results, CAMERA, DAY_OBS)[-1].grade is BAD
 
 
+@pytest.mark.parametrize(("loss_mag", "grade"), [(0.0, GOOD), (1.0, BAD)], ids=["clear", "cloudy"])
+def test_accepting_the_shape_of_the_stars_needs_no_clear_exposure_to_compare_with(results, tmp_path, loss_mag, grade):
+    summary, result = make_summary_and_result(4, loss_mag=loss_mag)
+    result.metrics |= {"psf_e": 0.6, "psf_e1": 0.6}
+    summary.metrics |= {"psf_e_median": 0.6, "psf_e1_median": 0.6}
+    results.put_result(result)
+    summary.verdict = judge_summary(summary, results)
+    results.put_summary(summary)
+    assert summary.verdict.judgement is BAD
+
+    for exposure_id in range(2026112000001, 2026112000004):
+        NightLog(results.engine).write(CAMERA, DAY_OBS, author="ana", now=NOW, exposure_id=exposure_id, flag=Flag.JUNK)
+    limits = tmp_path / "limits.yaml"
+    limits.write_text("requirements: [{require: ellipticity, limit: 0.9}, {require: fwhm, limit: 3}]", encoding="utf-8")
+
+    assert graded_exposures(results, CAMERA, DAY_OBS)[-1].grade is BAD
+    assert graded_exposures(results, CAMERA, DAY_OBS, requirements=limits)[-1].grade is grade
+
+
 def test_a_page_with_invalid_requirements_keeps_the_stored_verdicts_and_says_why(results, tmp_path):
     hindsight = SettledNights(results, load_camera(CAMERA), requirements=tmp_path / "absent.yaml").read_hindsight(
         DAY_OBS
