@@ -288,6 +288,25 @@ def test_a_comment_is_seen_by_another_viewer_at_once(open_page, stage, url, log)
     expect(reader.locator("article")).to_contain_text("retracted by ann")
 
 
+def test_a_note_on_an_unknown_exposure_is_saved_only_when_it_is_confirmed(open_page, stage, url, log):
+    page = open_and_wait(open_page, f"{url}/log/{DAY_OBS}", may_complain=True)  # The browser logs the 401 and the 422.
+    page.locator("#comment-text").fill("shutter stuck")
+    page.locator("#comment-seq").fill("221")
+    page.get_by_role("button", name="Save", exact=True).click()
+    give_token(page)
+    expect(page.locator("#comment-form")).to_contain_text("the nearest exposure is")
+    expect(page.locator("#comment-form")).not_to_contain_text("force")
+    assert log.entries(stage.camera.name, day_obs=DAY_OBS) == []
+
+    page.locator("#comment-seq").fill("222")  # Another number needs its own confirmation.
+    page.get_by_role("button", name="Save", exact=True).click()
+    page.get_by_role("button", name="Save anyway").click()
+
+    expect(page.locator("#entries")).to_contain_text("no results yet")
+    expect(page.get_by_role("button", name="Save", exact=True)).to_be_visible()
+    assert [entry.exposure_id for entry in log.entries(stage.camera.name, day_obs=DAY_OBS)] == [EXPOSURE + 222]
+
+
 def test_an_entry_stays_with_its_night_when_a_new_night_begins(open_page, stage, url, log):
     page = open_and_wait(
         open_page, f"{url}/log", may_complain=True

@@ -104,7 +104,8 @@ export function theme() {
 /** A request that has failed. Its status is null if there was no complete response. */
 export class RequestError extends Error {
   constructor(status, answer) {
-    super(answer?.error?.message ?? `the server returned HTTP status ${status}`);
+    // The hint on `force` is for scripts. A page offers a button instead.
+    super(answer?.error?.message?.replace(/ \(to proceed anyway.*\)$/, "") ?? `the server returned HTTP status ${status}`);
     this.status = status;
     this.code = answer?.error?.code;
     this.field = answer?.error?.field;

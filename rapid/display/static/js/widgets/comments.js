@@ -38,19 +38,28 @@ export function commentForm({ about, dayObs }) {
   const flag = el("select", { id: "comment-flag", "aria-label": "Flag" }, FLAGS.map((name) => el("option", { value: name }, WORDS[name])));
   const number = el("input", { id: "comment-seq", type: "number", min: 0, max: 99999, class: "short", placeholder: "none", title: "Sequence number of the exposure. Leave it empty for a note on the whole night.", "aria-label": "Sequence number; empty for the night" });
   const rest = el("p", { class: "error", role: "alert", hidden: true });
+  const save = el("button", { class: "primary" }, "Save");
+  let refusedId = null;
+  const offerToForce = (exposureId) => {
+    refusedId = exposureId;
+    setText(save, exposureId === null ? "Save" : "Save anyway");
+  };
+  number.addEventListener("input", () => offerToForce(null));
   const form = el("form", { class: "comment-form", novalidate: true },
     el("div", { "data-field": "text" }, text, el("p", { class: "error", role: "alert", hidden: true })),
     el("div", { class: "row" }, about ? null : el("label", { for: "comment-seq" }, "Exposure number (optional)"), about ? null : el("span", { "data-field": "exposure_id" }, number, el("p", { class: "error", role: "alert", hidden: true })),
-      el("span", { "data-field": "flag" }, flag, el("p", { class: "error", role: "alert", hidden: true })), el("button", { class: "primary" }, "Save")), rest);
+      el("span", { "data-field": "flag" }, flag, el("p", { class: "error", role: "alert", hidden: true })), save), rest);
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
     clearErrors(form);
     const day = dayObs();
     const target = about?.() ?? (number.value === "" ? { day_obs: day } : { exposure_id: makeExposureId(day, Number(number.value)) });
     try {
-      await change("POST", "/api/log", { ...target, text: text.value, flag: flag.value || null });
+      await change("POST", "/api/log", { ...target, text: text.value, flag: flag.value || null, force: target.exposure_id === refusedId });
       form.reset();
+      offerToForce(null);
     } catch (error) {
+      if (error.code === "unknown_exposure") offerToForce(target.exposure_id);
       showError(form, error, rest);
     }
   });

@@ -121,7 +121,7 @@ export function askLeaveOut(done) {
       if (error.code !== "unknown_exposure") throw error;
       refused = key;
       setText(dialog.querySelector("#order-send"), "Exclude anyway");
-      throw new Error(error.message.replace(/ \(to proceed anyway.*\)$/, ""));
+      throw error;
     }
     document.querySelector("dialog[open]")?.close();
     await done();
