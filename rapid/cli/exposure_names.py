@@ -16,6 +16,7 @@ EXPOSURES_HELP = "Exposure (id, file name, time or number), or a range FIRST..LA
 _IDS = re.compile(r"\d{13,15}(?:\s*[-.,;–\s]+\d+)*")
 _NAME_THAT_IS_NO_ID = re.compile(r".*(?:\d:\d\d|\.(?:fit|fts|xisf)).*|0\d{5}", re.IGNORECASE)
 """A time, a file name or a padded number. If no exposure has it, a message about the form of ids would not help."""
+_SEQUENCE_NUMBERS = re.compile(r"\d{1,5}(?:\s*(?:\.\.|[-–])\s*\d{1,5})?")
 
 
 def resolve_exposures(texts: Iterable[str], stores: Stores) -> list[str]:
@@ -26,7 +27,7 @@ def resolve_exposures(texts: Iterable[str], stores: Stores) -> list[str]:
     Raises
     ------
     NotFoundError
-        Raised for a file name or a time that no exposure has.
+        Raised for a file name, a time or a sequence number that no exposure has.
     RefusedError
         Raised for a name that fits several exposures.
     """
@@ -54,7 +55,7 @@ def _look_up(text: str, stores: Stores) -> list[str]:
             raise
         return [text]  # A command that needs no results store must still report a mistyped id as such.
     if not exposure_ids:
-        if is_certainly_name:
+        if is_certainly_name or _SEQUENCE_NUMBERS.fullmatch(text.strip()):
             advice = "For an earlier night, put its date first, as in 20261120/NAME"
             raise NotFoundError("exposure", text, owner=stores.camera.name, advice=advice)
         return [text]

@@ -294,6 +294,8 @@ def test_a_command_sets_grades_that_the_status_shows_and_removes_them(stage):
     assert "Graded 3 exposures Bad" in run("night", "grade", "bad", "9..11", "--reason", "too soft").output
     assert re.search("Graded Bad by .+: too soft\nComputed verdict: Good", run("status", str(FIRST + 9)).output)
     assert run("night", "grade", "bad", "1", str(FIRST + 99)).exit_code != 0
+    for unknown in ("45", "45..50"):
+        assert "put its date first" in str(run("night", "grade", "bad", unknown).exception)
     assert "of 2 exposures" in run("night", "grade", "computed", "10..12").output
     assert read_grades(stage) == {9: "bad"}
 
