@@ -28,8 +28,8 @@ MAX_USABLE_MISS_FACTOR = 1.1
 """Maximum factor by which a usable exposure may miss a configured limit."""
 GOOD_ELLIPTICITY, BAD_ELLIPTICITY = (0.3, 0.35), 0.5
 """Range of the learned limit (axis ratios of 1.36 to 1.44), and the value above which an exposure is bad (1.73)."""
-LEARNED_LIMIT_REASON = "Until you set a limit, this one is learned from {count} other exposures of this telescope."
-FEW_EXPOSURES_REASON = "Until you set a limit, this one is learned from other exposures, so far only one or two."
+LEARNED_LIMIT_REASON = "Until you set a limit, a default applies, which takes account of {count} other exposures."
+FEW_EXPOSURES_REASON = "Until you set a limit, a default applies, which takes account of one or two other exposures."
 NO_BASELINE_REASON = "Until you set a limit or there are other exposures, this one catches only an obvious fault."
 LACKING_SUFFIX = ":lacking"
 """Appended to the name of a limited metric, it names the text that lists the CCDs without a value for it."""
