@@ -28,11 +28,19 @@ def describe_full_folder(error: OSError) -> str:
     temporary_folders = [find_scratch_folder(), Path(tempfile.gettempdir())]
     advice = "free some space, or set TMPDIR to a folder on a larger disk"
     if not isinstance(error.filename, str | Path):
-        return f"{error.strerror}, probably in {min(temporary_folders, key=_count_free_bytes)}; {advice}"
+        return f"{error.strerror}, probably in {_choose_fuller(*temporary_folders)}; {advice}"
 
     path = Path(error.filename)
     folder = path if path.is_dir() else path.parent
     return f"{error.strerror} in {folder}; {advice if folder in temporary_folders else 'free some space'}"
+
+
+def _choose_fuller(first: Path, second: Path) -> Path:
+    """Return the folder with less free space; the first if they share a disk, whose space changes between two readings."""
+    with contextlib.suppress(OSError):
+        if first.stat().st_dev == second.stat().st_dev:
+            return first
+    return min(first, second, key=_count_free_bytes)
 
 
 def _count_free_bytes(folder: Path) -> int:

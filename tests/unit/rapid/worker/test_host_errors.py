@@ -1,6 +1,7 @@
 """Errors of the host make a job wait, and other errors count as an attempt."""
 
 import errno
+from types import SimpleNamespace
 
 import pytest
 
@@ -36,3 +37,15 @@ def test_a_full_scratch_folder_is_named_with_its_remedy(tmp_path, monkeypatch):
         message = describe_error(OSError(errno.ENOSPC, "No space left on device", filename))["message"]
         assert "set TMPDIR" in message
         assert (f"device in {tmp_path};" if filename else "probably in") in message
+
+
+def test_the_guess_of_a_full_folder_does_not_change_while_its_disk_fills(tmp_path, monkeypatch):
+    monkeypatch.delenv("TMPDIR", raising=False)
+    monkeypatch.setattr("rapid.base.runtime.scratch._candidates", [tmp_path])
+    monkeypatch.setattr("tempfile.tempdir", str(tmp_path.parent))
+    free_bytes = iter(range(1000, 0, -1))
+    monkeypatch.setattr("shutil.disk_usage", lambda _: SimpleNamespace(free=next(free_bytes)))
+
+    message = describe_error(OSError(errno.ENOSPC, "No space left on device"))["message"]
+
+    assert f"probably in {tmp_path};" in message
