@@ -1,12 +1,21 @@
 """Read the findings. Whoever reads them learns at first hand whether Redis works, and so needs no other process for that."""
 
+import math
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 
 from rapid.base.runtime.progress import Progress, Stage, StageReport, list_reports
 from rapid.base.runtime.reply_timeout import reply_timeout
-from rapid.board.health.findings import DEFAULT_LASTING_S, MIN_FAILING_S, Finding, FindingKind, WorkState, list_findings
+from rapid.board.health.findings import (
+    DEFAULT_LASTING_S,
+    MAX_UNDECIDED_S,
+    MIN_FAILING_S,
+    Finding,
+    FindingKind,
+    WorkState,
+    list_findings,
+)
 from rapid.board.health.reports import check_writes, read_reports
 from rapid.board.publishing.store import get_status, has_active_publisher
 from rapid.errors import Store, StoreError
@@ -33,12 +42,15 @@ class Health:
     is_settled
         Whether Redis and the results store have worked for so long that the work which waited for them, or for the
         start of the system, should have gone on.
+    is_recovering
+        Whether Redis has only just come back, so that the reports of processes may still tell of its outage.
     """
 
     findings: Sequence[Finding]
     state: WorkState | None
     redis_error: str = ""
     is_settled: bool = False
+    is_recovering: bool = False
 
 
 def read_work(prefix: str) -> RedisOperation[WorkState]:
@@ -71,6 +83,7 @@ class HealthReader:
         self._prefix = prefix(camera)
         self._redis = Progress(Stage.ENQUEUING, silence_s=MAX_READING_GAP_S)
         self._head_seen_s = self._outage_seen_s = time.monotonic()
+        self._redis_failed_s = -math.inf
 
     async def close(self) -> None:
         """Close the connection."""
@@ -91,6 +104,7 @@ class HealthReader:
         finally:
             if redis_error:
                 self._redis.fail(redis_error, source=Store.REDIS)
+                self._redis_failed_s = time.monotonic()
             else:
                 self._redis.succeed()
 
@@ -103,4 +117,12 @@ class HealthReader:
             finding.kind is FindingKind.SHARED_STORE and not finding.is_stored_wait for finding in findings
         ):
             self._outage_seen_s = time.monotonic()
-        return Health(findings, state, redis_error, time.monotonic() - self._outage_seen_s >= DEFAULT_LASTING_S)
+
+        now_s = time.monotonic()
+        return Health(
+            findings,
+            state,
+            redis_error,
+            is_settled=now_s - self._outage_seen_s >= DEFAULT_LASTING_S,
+            is_recovering=not redis_error and now_s - self._redis_failed_s < MAX_UNDECIDED_S,
+        )

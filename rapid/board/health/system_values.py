@@ -22,13 +22,15 @@ MAX_NAMED_PROCESSES = 3
 def measure_findings(health: Health, now: datetime) -> dict[SystemValue, dict[str, Reading]]:
     """Return the readings by subject. Each counts what waits, and describes the most basic finding.
 
-    Just after a start or an outage, a long wait in the job queue neither raises an alert nor ends one.
+    Just after a start or an outage, a long wait in the job queue neither raises an alert nor ends one. Nor does a
+    wait that a process reports just after an outage of Redis, because it may have waited for Redis.
     """
     lasting = [finding for finding in health.findings if finding.is_lasting]
     readings = {}
     for name in dict.fromkeys(VALUES_BY_KIND.values()):
         own = [finding for finding in lasting if VALUES_BY_KIND.get(finding.kind) is name]
-        if not health.is_settled and own and all(finding.is_stored_wait for finding in own):
+        may_be_outdated = not health.is_settled and all(finding.is_stored_wait for finding in own)
+        if own and (may_be_outdated or health.is_recovering):
             continue
         named = own[: MAX_NAMED_PROCESSES if name is SystemValue.N_ODD_PROCESSES else 1]
         detail = " ".join([*(finding.cause for finding in named), *(finding.action for finding in own[:1])])

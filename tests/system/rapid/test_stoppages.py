@@ -199,6 +199,7 @@ def test_a_stoppage_has_one_alert_and_ends_by_itself(tmp_path, monkeypatch, part
             )
         night.wait("the end of the alert", lambda: list_messages("resolve"))
 
-        (alert,) = {message["alert_id"]: message for message in reversed(list_messages("trigger"))}.values()
+        alert, *earlier = {message["alert_id"]: message for message in reversed(list_messages("trigger"))}.values()
+        assert not earlier, [(message["rule"], message["text"]) for message in (*earlier, alert)]
         assert (alert["rule"], cause in alert["text"]) == (rule, True), alert["text"]
         assert night.get("api/failures").json() == {"failures": []}
