@@ -200,7 +200,11 @@ async def test_an_outage_of_the_repository_uses_up_no_attempts(stage) -> None:
     await stage.wait_until(reports_outage, "the outage shows")
     is_down.clear()
     assert len(await stage.wait_for_announced(9, 3)) == 3
-    assert process.ingester.counts["ingested"] == 3
+
+    async def has_counted_all() -> bool:  # Raws are counted only after they have been announced.
+        return process.ingester.counts["ingested"] == 3
+
+    await stage.wait_until(has_counted_all, "the three raws are counted")
     assert await stage.board.execute(store.get_failed_files) == []
 
 
