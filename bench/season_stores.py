@@ -13,6 +13,7 @@ from rapid.publish.rubintv.keys import image_key
 from rapid.stores.results.migrations import METADATA
 from rapid.stores.retention.products import classify_product
 from rapid.stores.retention.stored_sizes import DatabaseSize
+from rapid.stores.trends.feed import TrendUpdater
 
 EXPOSURES_PER_NIGHT = 1200
 CADENCE_S = 34.0
@@ -23,6 +24,8 @@ COPIED_TABLES = ("night_baselines", "trend_values")
 
 def measure_bytes(engine: sa.Engine, products: Path) -> Counter[str]:
     """Return the sizes of the database and of the products, the latter also by category, and the number of files."""
+    # The gather adds calibrations to the trends up to 30 s later, which would count for whichever exposure comes then.
+    TrendUpdater(engine).update()
     if engine.dialect.name == "postgresql":
         # At the real cadence, autovacuum frees the replaced rows about this often. A fast machine would outrun it.
         with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
