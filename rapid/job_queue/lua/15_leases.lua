@@ -95,6 +95,19 @@ local function add_dead_letter(c, letter, batch, detector, error_json, attempts,
   count(c, 'dead_letters')
 end
 
+-- End a job without a result, and record it as a dead letter.
+local function give_up_job(c, batch, detector, error_json)
+  local error_fields, spec = cjson.decode(error_json), read_batch(c, batch, 'spec').spec
+  local attempts = redis.call('HGET', c.P .. 'attempts:' .. batch, detector) or 1
+  local raw = redis.call('HGET', c.P .. 'raws:' .. batch, detector)
+
+  forget_failures(c, batch, detector)
+  add_dead_letter(c, make_job_id(batch, detector), batch, detector, error_json, attempts, raw, spec)
+  settle(c, batch, detector, 'failed', tostring(error_fields.message or error_fields.code or 'failed'))
+  emit(c, 'job_failed', batch, detector, error_json)
+  reschedule_after_result(c, batch)
+end
+
 -- Queue a job again. One that has failed avoids those workers. But an outage that several have met is probably
 -- everybody's, so every second attempt is then placed as usual, and the work resumes where the calibs are.
 local function requeue(c, batch, detector, pool, score, grace_ms)
@@ -114,7 +127,7 @@ end
 -- failure, a second worker tries the job at once. id is that of the job's worker.
 local function requeue_or_fail(c, batch, detector, id, how, error_json, delayed)
   local P, job = c.P, make_job_id(batch, detector)
-  local f = redis.call('HMGET', P .. 'batch:' .. batch, 'max_attempts', 'pool', 'forced', 'order', 'grace_ms', 'backoff_ms', 'spec')
+  local f = redis.call('HMGET', P .. 'batch:' .. batch, 'max_attempts', 'pool', 'forced', 'order', 'grace_ms', 'backoff_ms')
   if not f[1] then
     return 'gone'
   end
@@ -134,12 +147,7 @@ local function requeue_or_fail(c, batch, detector, id, how, error_json, delayed)
     how, delayed = 'free', false
   end
   if how == 'last' or (how == 'counted' and attempts >= tonumber(f[1])) then
-    local error_fields = cjson.decode(error_json)
-    forget_failures(c, batch, detector)
-    add_dead_letter(c, job, batch, detector, error_json, attempts, redis.call('HGET', P .. 'raws:' .. batch, detector), f[7])
-    settle(c, batch, detector, 'failed', tostring(error_fields.message or error_fields.code or 'failed'))
-    emit(c, 'job_failed', batch, detector, error_json)
-    reschedule_after_result(c, batch)
+    give_up_job(c, batch, detector, error_json)
     return 'dead'
   end
   emit(c, 'job_returned', batch, detector, error_json)

@@ -286,7 +286,7 @@ local function expire_job(c, batch, detector)
   local was_away = redis.call('HEXISTS', c.P .. 'attempts:' .. batch, 'away:' .. detector) == 1
   if was_away and redis.call('SISMEMBER', c.P .. 'unsettled:' .. batch, detector) == 1 then
     local failure = {code = 'unavailable', message = 'its raw or a store was unavailable until the job expired'}
-    requeue_or_fail(c, batch, detector, 'last', cjson.encode(failure))
+    give_up_job(c, batch, detector, cjson.encode(failure))
   else
     settle(c, batch, detector, 'superseded', EXPIRED_CODE)
   end

@@ -41,6 +41,21 @@ def test_a_job_whose_raw_is_missing_is_retried_with_backoff_indefinitely(board: 
     assert board.complete(job, {}) is None
 
 
+def test_a_job_whose_raw_is_missing_until_it_expires_fails_visibly(make_board) -> None:
+    board = make_board(lease_ms=600_000, backlog_age_ms=20_000)
+    board.post(make_spec(1, [0]))
+    waiting = board.claim(worker("w0"))
+    board.fail(waiting, RAW_MISSING_ERROR)
+
+    board.advance_clock(21_000)
+    board.tick()
+
+    (letter,) = board.dead_letters()
+    assert (letter.job_id, letter.error["code"]) == (waiting.job_id, "unavailable")
+    assert board.claim(worker("w1"), timeout_s=0) is None
+    assert board.next_gather("g0", timeout_s=0).detectors[waiting.detector].state is DetectorState.FAILED
+
+
 def test_a_batch_of_an_earlier_revision_is_removed_with_all_its_jobs(board: JobQueue) -> None:
     key = make_key(1)
     board.post(make_spec(1, [0, 1, 2, 3, 4], arrived=[0, 1, 2, 3]).model_copy(update={"version": 2}))
