@@ -173,7 +173,8 @@
 - name: stuck_jobs
   description: >-
     It fires when jobs wait and none has succeeded for a minute beyond their usual duration, when one has lacked a raw or a
-    store for a minute, or when new raws have another number of amplifiers.
+    store for a minute, or when new raws have another number of amplifiers. Jobs that are given up count once a later
+    exposure has lost one too, and until a success or for 15 minutes.
   group: stoppage
   system: n_stuck_jobs
   when: {min: 1}

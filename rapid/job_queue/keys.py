@@ -94,7 +94,7 @@ KEYS = (
     KeySpec("dead:LETTER", "hash", "worker", "person", "with its entry in `dead`", "a failed job or gather: error, attempts, inputs"),
     KeySpec("recent", "zset", "head", "display", "5000 are kept", "batches by the time of enqueuing"),
     KeySpec("pools", "set", "head", "display", "never; a handful", "pools with jobs since the start"),
-    KeySpec("counters", "hash", "all", "display", "never; a handful", "totals since the start; names with _ are times"),
+    KeySpec("counters", "hash", "all", "display", "never; a handful", "totals since the start; names with _ are internal"),
     KeySpec("events", "stream", "all", "display", "about 20000 are kept", "events that the display follows"),
     KeySpec("costs", "hash", "worker", "head", "never; one a pipeline", "running mean of the time of a job [ms]"),
     KeySpec("fence", "string", "all", "all", "never; one", "last fencing token"),

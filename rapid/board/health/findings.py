@@ -75,7 +75,8 @@ STAGES: dict[str, _StageSpec] = {
     Stage.JOBS: _StageSpec(
         FindingKind.STUCK_JOBS,
         "Jobs cannot finish",
-        "Remove that cause. Jobs that are waiting then go on by themselves; `rapid jobs discard` ends one.",
+        "Remove that cause. Jobs that are waiting then go on by themselves; `rapid jobs discard` ends one. "
+        "`rapid jobs failed` lists those that were given up.",
     ),
     Stage.SUMMARIES: _StageSpec(FindingKind.STOPPED, "Summaries cannot be made"),
     Stage.SETTLING: _StageSpec(

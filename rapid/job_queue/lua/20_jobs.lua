@@ -159,7 +159,7 @@ local function finish(c, batch, results, id, class, stays_busy)
     worker.rest_until = redis.call('HGET', P .. 'worker:' .. id, 'rest_until') or nil -- It may just have stepped back.
     record_success(c, worker, batch, detectors, each_ms, is_slow)
     for _, pool in ipairs(worker.pools) do
-      set_mark(c, '_since:' .. pool) -- The jobs of its other pools only wait for their turn.
+      note_finished_job(c, pool) -- The jobs of its other pools only wait for their turn.
     end
   end
   for _, detector in ipairs(detectors) do

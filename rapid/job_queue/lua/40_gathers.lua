@@ -97,7 +97,7 @@ local function return_gather(c, batch, error_json, wait_ms, max_failures)
   local key = c.P .. 'batch:' .. batch
   clear_timer(c, 'G' .. batch)
   redis.call('HSET', key, 'gathering', 0, 'allowed_ms', 0)
-  note_failed_summary(c)
+  note_failure(c, '')
   if max_failures == 0 then
     local n = redis.call('HINCRBY', key, 'gather_away', 1)
     gather_at(c, batch, c.now + math.min(INITIAL_BACKOFF_MS * 2 ^ math.min(n - 1, 10), MAX_BACKOFF_MS))

@@ -1,4 +1,4 @@
--- Measure how long work has waited without a success. See 00_base.lua and 19_waits.lua for the terms.
+-- Measure how long work has waited without a success. See 00_base.lua and 15_waits.lua for the terms.
 
 local N_GATHERS_SEARCHED = 200
 local USUAL_DURATIONS = 3 -- a job may take this many times the mean of its pipeline
@@ -8,6 +8,15 @@ local DEFAULT_GATHER_MS = 300000 -- time allowed for a summary whose gather does
 -- Time since a moment, or since the last step of the clock if that is shorter.
 local function measure_wait_ms(c, since_ms)
   return math.max(c.server_ms - math.max(since_ms, read_mark(c, '_stepped_ms') or 0), 0)
+end
+
+-- Returns the time from the first to the last failure since a success, and the server's time of the first.
+local function measure_failing_ms(c, suffix)
+  local first_ms, last_ms = read_mark(c, '_failing_ms' .. suffix), read_mark(c, '_failed_ms' .. suffix)
+  if not first_ms or c.server_ms - last_ms >= WAIT.failure_gap_ms then
+    return 0, math.huge
+  end
+  return last_ms - first_ms, first_ms
 end
 
 -- The time that a worker's present job normally takes. Nothing is known of a build, or of a worker's first job of a
@@ -45,10 +54,11 @@ local function measure_retried_jobs(c, jobs)
   return wait
 end
 
--- The wait of a pool's jobs; nil if none waits.
+-- The wait of a pool's jobs, including those that were given up; nil if none waits.
 local function measure_pool(c, pool)
   local n_jobs, attempted = count_waiting_jobs(c, pool)
-  if n_jobs == 0 then
+  local failing_ms, first_failure_ms = measure_failing_ms(c, ':' .. pool)
+  if n_jobs == 0 and failing_ms <= 0 then
     return nil
   end
 
@@ -57,12 +67,13 @@ local function measure_pool(c, pool)
   for _, worker in ipairs(workers) do
     allowed_ms = math.max(allowed_ms, find_allowed_ms(c, worker.id))
     local failure = cjson.decode(redis.call('HGET', c.P .. 'worker:' .. worker.id, 'error') or '{"at_ms":0}')
-    if failure.at_ms >= (newest and newest.at_ms or since_ms) then
+    if failure.at_ms >= (newest and newest.at_ms or math.min(since_ms, first_failure_ms)) then
       newest = failure
     end
   end
 
-  local wait = {n_items = n_jobs, waited_ms = measure_wait_ms(c, since_ms) - allowed_ms, error = newest}
+  local waited_ms = n_jobs > 0 and measure_wait_ms(c, since_ms) - allowed_ms or 0
+  local wait = {n_items = math.max(n_jobs, 1), waited_ms = math.max(waited_ms, failing_ms), error = newest}
   local retried = measure_retried_jobs(c, attempted)
   if retried and retried.waited_ms > wait.waited_ms then
     wait = retried
@@ -98,8 +109,7 @@ local function measure_summaries(c)
     local summarised_ms = read_mark(c, '_summarised_ms') or 0
     waited_ms = measure_wait_ms(c, math.max(since_ms, summarised_ms <= c.server_ms and summarised_ms or 0)) - allowed_ms
   end
-  local failed_ms = read_mark(c, '_failed_ms') or 0
-  local failing_ms = c.server_ms - failed_ms < WAIT.failure_gap_ms and failed_ms - (read_mark(c, '_failing_ms') or failed_ms) or 0
+  local failing_ms = measure_failing_ms(c, '')
   if n_items > 0 or failing_ms > 0 then
     return {n_items = math.max(n_items, 1), waited_ms = math.max(waited_ms, failing_ms), unclaimed_ms = #running == 0 and unclaimed_ms or 0}
   end

@@ -7,10 +7,11 @@ import redis
 
 from rapid.board.health.findings import FindingKind
 from rapid.board.health.reader import read_findings
-from rapid.job_queue.models import WorkerMode
+from rapid.job_queue.models import Priority, WorkerMode
 from tests.integration.rapid.job_queue.conftest import make_spec, worker
 
 TIMEOUT = {"code": "time_limit", "message": "stopped after its time limit", "retry": "later"}
+CRASH = {"code": "payload_crashed", "message": "the payload has crashed", "retry": "never"}
 
 
 @pytest.fixture
@@ -62,6 +63,68 @@ def test_a_pause_after_a_bad_raw_is_no_wait(board, let_pass):
     board.complete_gather(board.next_gather("gather", timeout_s=0))
     let_pass(3600)
     board.post(make_spec(2, [0]))
+    assert not list_lasting(board)
+
+
+def give_up(board, seq_num: int, **options) -> None:
+    """Post an exposure whose job fails permanently at once."""
+    board.post(make_spec(seq_num, [0], **options))
+    fail_permanently(board)
+
+
+def fail_permanently(board) -> None:
+    assert board.fail(board.claim(worker()), CRASH) == "dead"
+    while gather := board.next_gather("gather", timeout_s=0):
+        board.complete_gather(gather)
+
+
+def test_jobs_that_are_given_up_before_the_next_exposure_are_no_success(board, let_pass):
+    history = []
+    for seq_num in (1, 2, 3):
+        let_pass(34)
+        give_up(board, seq_num)
+        history.append(list_lasting(board))
+    stoppage = {FindingKind.STUCK_JOBS: "Jobs cannot finish (the payload has crashed)."}
+    assert history == [{}, {}, stoppage]
+
+    let_pass(34)
+    board.post(make_spec(4, [0]))
+    assert list_lasting(board) == stoppage
+    board.complete(board.claim(worker()), {})
+    assert not list_lasting(board)
+
+
+def test_the_stoppage_of_jobs_that_were_given_up_ends_with_the_exposures(board, let_pass):
+    give_up(board, 1)
+    let_pass(300)
+    give_up(board, 2)
+    assert list_lasting(board).keys() == {FindingKind.STUCK_JOBS}
+    let_pass(900)
+    assert not list_lasting(board)
+
+
+def test_bad_raws_between_good_ones_are_no_stoppage(board, let_pass):
+    for seq_num in (1, 3, 5):
+        give_up(board, seq_num)
+        assert not list_lasting(board)
+        let_pass(70)
+        finish_exposure(board, seq_num + 1)
+
+
+def test_retries_of_bad_raws_are_no_stoppage(board, let_pass):
+    give_up(board, 1)
+    give_up(board, 2)
+    for letter in board.dead_letters():
+        let_pass(70)
+        board.retry_dead_letter(letter.job_id)
+        fail_permanently(board)
+        assert not list_lasting(board)
+
+
+def test_bad_raws_of_earlier_nights_are_no_stoppage(board, let_pass):
+    for seq_num in (1, 2):
+        let_pass(70)
+        give_up(board, seq_num, priority=Priority.BACKLOG)
     assert not list_lasting(board)
 
 

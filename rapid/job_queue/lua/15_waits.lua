@@ -1,12 +1,14 @@
 -- Record whether work waits, and when some has last succeeded. See 00_base.lua for the terms.
 --
 -- The times are those of the server, because a replay may speed up the job queue's clock. They are among the counters,
--- because every role may write that key: _since:POOL, _summarised_ms, _failing_ms, _failed_ms and _stepped_ms.
+-- because every role may write that key: _since:POOL, _summarised_ms and _stepped_ms. Work that is given up no longer
+-- waits, so the first and the last failure since a success are kept too: _failing_ms and _failed_ms for the summaries,
+-- and the same with the suffix :POOL for jobs. _given_up:POOL is the order of the newest exposure that has lost a job.
 
 local WAIT = {
   open_timers_ms = 600000, -- no lease or backoff lasts longer
   recent_success_ms = 5000,
-  failure_gap_ms = 900000, -- failed summaries within this time are one stoppage, which allows for long exposures
+  failure_gap_ms = 900000, -- failures within this time are one stoppage, which allows for long exposures
 }
 
 local function read_mark(c, name)
@@ -73,11 +75,25 @@ local function note_new_jobs(c, pool)
   end
 end
 
-local function note_failed_summary(c)
-  if c.server_ms - (read_mark(c, '_failed_ms') or 0) > WAIT.failure_gap_ms then
-    set_mark(c, '_failing_ms')
+local function note_failure(c, suffix)
+  if c.server_ms - (read_mark(c, '_failed_ms' .. suffix) or 0) > WAIT.failure_gap_ms then
+    set_mark(c, '_failing_ms' .. suffix)
   end
-  set_mark(c, '_failed_ms')
+  set_mark(c, '_failed_ms' .. suffix)
+end
+
+-- Note a job of a new exposure that has failed permanently. Each exposure counts once, so that one bad raw is no stoppage,
+-- however often it is retried.
+local function note_given_up_job(c, pool, order)
+  if tonumber(order) > (read_mark(c, '_given_up:' .. pool) or 0) then
+    redis.call('HSET', c.P .. 'counters', '_given_up:' .. pool, order)
+    note_failure(c, ':' .. pool)
+  end
+end
+
+local function note_finished_job(c, pool)
+  set_mark(c, '_since:' .. pool)
+  redis.call('HDEL', c.P .. 'counters', '_failing_ms:' .. pool, '_failed_ms:' .. pool, '_given_up:' .. pool)
 end
 
 local function note_summary(c)

@@ -148,6 +148,9 @@ local function requeue_or_fail(c, batch, detector, id, how, error_json, delayed)
   end
   if how == 'last' or (how == 'counted' and attempts >= tonumber(f[1])) then
     give_up_job(c, batch, detector, error_json)
+    if f[3] ~= '1' and f[2] ~= BUILD_POOL then
+      note_given_up_job(c, f[2], f[4])
+    end
     return 'dead'
   end
   emit(c, 'job_returned', batch, detector, error_json)
