@@ -11,6 +11,7 @@ pytestmark = [pytest.mark.slow("an alert follows a stoppage after a minute"), py
 STOPPAGES = [
     ("payload hangs", FindingKind.STUCK_JOBS, "Jobs cannot finish"),
     ("payload killed", FindingKind.STUCK_JOBS, "Jobs cannot finish"),
+    ("payload library", FindingKind.STUCK_JOBS, "Jobs cannot finish (ModuleNotFoundError"),
     ("payload full", FindingKind.STUCK_JOBS, "No space left"),
     ("frozen worker-a worker-b", FindingKind.STUCK_JOBS, "Jobs cannot finish"),
     ("frozen gather-a", FindingKind.NO_GATHER, "No gather"),
