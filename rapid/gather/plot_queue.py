@@ -226,7 +226,7 @@ def _make_batch_key(summary: ExposureSummary) -> BatchKey:
 def _find_summaries_without_plots(results: ResultsStore, camera: str) -> list[ExposureSummary]:
     """Return the summaries without plots of the two newest nights, newest first."""
     missing = []
-    for day_obs, _ in results.nights(camera)[:2]:
+    for day_obs in results.list_days(camera)[:2]:
         try:
             summaries = iter_summaries(results, camera, day_obs=day_obs)
             missing += [compact_summary(summary) for summary in summaries if PLOTS_DURATION_KEY not in summary.timings]

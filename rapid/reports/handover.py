@@ -240,7 +240,7 @@ def list_unsolved(alerts: Sequence[Alert], exposures: Sequence[ExposureSummary])
 
 def read_unsolved(results: ResultsStore, camera: Camera) -> list[Alert]:
     """Return the serious alerts of the last nights that have closed only because observing has stopped."""
-    store, nights = AlertStore(results.engine), [day_obs for day_obs, _ in results.nights(camera.name)]
+    store, nights = AlertStore(results.engine), results.list_days(camera.name)
     alerts: list[Alert] = []
     exposures: list[ExposureSummary] = []
     for day_obs in nights[: MAX_EARLIER_NIGHTS + 1]:

@@ -51,7 +51,7 @@ def _match_overrides(results: ResultsStore, camera: str, judged: Sequence[Judged
 
     matched_grades = {}
     matched_reasons = {}
-    for day_obs, _ in results.nights(camera):
+    for day_obs in results.list_days(camera):
         grades, reasons = read_observer_grades(results, camera, day_obs)
         for stored_id, grade in grades.items():
             stored = results.latest_summary(camera, stored_id)

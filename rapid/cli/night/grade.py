@@ -48,7 +48,7 @@ def grade(
     ranges = _read_ranges(exposures, stores)
     computed = {
         summary.exposure: summary.verdict.judgement if summary.verdict else None
-        for day_obs, _ in results.nights(camera)
+        for day_obs in results.list_days(camera)
         if any(exposure_id_to_day_obs(first) <= day_obs <= exposure_id_to_day_obs(last) for first, last in ranges)
         for summary in (read_stored_hindsight(results, NightKey(camera, "prompt", day_obs)) or NO_HINDSIGHT).revise(
             select_main_pipeline_summaries(load_compact_exposure_summaries(results, camera, day_obs, run="prompt"))

@@ -81,7 +81,7 @@ def warn_of_unprocessed(stores: Stores, nights: int | range) -> None:
 
     days = [nights] if isinstance(nights, int) else nights
     advice = "; run `rapid up` to finish" if stores.is_stopped else ""
-    for day_obs, _ in stores.results.nights(stores.camera.name):
+    for day_obs in stores.results.list_days(stores.camera.name):
         if day_obs not in days:
             continue
         if sentence := describe_not_redone(stores.results, stores.camera.name, [day_obs]):
@@ -104,7 +104,7 @@ def _find_unprocessed_raw(stores: Stores, days: Container[int]) -> Path | None:
 
     results, camera = stores.results, stores.camera
     known = {hash_uri(split_uri(raw.uri)[0]) for raw in results.quarantined(camera.name, limit=None)}
-    for day_obs, _ in results.nights(camera.name):
+    for day_obs in results.list_days(camera.name):
         for raws in EnqueuedRawStore(results.engine).of_night(camera.name, day_obs).values():
             known.update(raw.uri_digest for raw in raws.contents.values())
     paths = find_raws(folders, camera, skipped=[stores.settings.data])

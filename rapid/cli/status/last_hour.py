@@ -58,7 +58,7 @@ def _read(settings: "RoleSettings", camera: str, exposure_id: int) -> RecentResu
     has_pixel_scale, day_obs = load_camera(camera).has_pixel_scale, exposure_id_to_day_obs(exposure_id)
     with open_results(settings.results) as results:
         summaries = results.summaries(camera, day_obs=day_obs, limit=MAX_SUMMARIES)
-        days = [night for night, _ in results.nights(camera)[: MAX_EARLIER_NIGHTS + 1]]
+        days = results.list_days(camera)[: MAX_EARLIER_NIGHTS + 1]
         not_redone = describe_not_redone(results, camera, days)
         end = max(filter(None, map(begin_utc, Night.of(summaries).in_focus)), default=None)
         if end:

@@ -31,7 +31,7 @@ def target_routes(reader: EventReader) -> APIRouter:
     async def targets() -> Season:
         """Return the time by target, filter and grade. Ask again while a night's ``targets`` are null."""
         nonlocal settling
-        days = frozenset(dict(await reader.query_results(lambda: reader.results.nights(reader.camera.name))))
+        days = frozenset(await reader.query_results(lambda: reader.results.list_days(reader.camera.name)))
         if settling is None or settling.done():
             settling = hindsight.settle(days, waits=True)
         async with release_slot():

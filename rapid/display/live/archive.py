@@ -119,7 +119,7 @@ class NightArchive:
             return None
 
         def find() -> int | None:
-            has_exposures = any(day_obs == day for day_obs, _ in self._results.nights(self.camera.name))
+            has_exposures = day in self._results.list_days(self.camera.name)
             return None if has_exposures else find_night_of_date(self._results, self.camera.name, day)
 
         try:

@@ -126,7 +126,7 @@ class ExposureFinder:
 
         def search() -> dict[int, ExposureMetadata]:
             by_exposure: dict[int, ExposureMetadata] = {}
-            for day_obs, _ in self._results.nights(self._camera.name)[:N_NIGHTS_SEARCHED]:
+            for day_obs in self._results.list_days(self._camera.name)[:N_NIGHTS_SEARCHED]:
                 for summary in iter_summaries(self._results, self._camera.name, day_obs=day_obs):
                     metadata = LocatedExposure(summary.exposure, summary.image_type, summary.info).metadata
                     by_exposure.setdefault(summary.exposure, metadata)

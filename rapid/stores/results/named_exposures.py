@@ -169,7 +169,7 @@ def find_night_of_date(results: ResultsStore, camera: str, day: int) -> int | No
     Files and headers have the date in UTC, which in the Americas is that of the morning. The night before is meant if it
     has exposures of this date and the date's own night has none, or if only its files have the date in their names.
     """
-    nights = {day_obs for day_obs, _ in results.nights(camera)}
+    nights = set(results.list_days(camera))
     if (
         before := next((night for night in _find_nights_of_dates(list(nights), str(day)) if night != day), None)
     ) is None:

@@ -65,7 +65,7 @@ def calibration_routes(archive: NightArchive) -> APIRouter:
                 verified_items[index] = add_detector_outcomes(
                     item, await archive.results(item.exposure_id, pipeline=item.pipeline)
                 )
-        nights = sorted(day for day, _ in await reader.query_results(lambda: results.nights(camera)))
+        nights = sorted(await reader.query_results(lambda: results.list_days(camera)))
         rejected = await reader.query_results(
             lambda: results.calibs(camera, state=CalibState.REJECTED, near_night=day_obs)
         )

@@ -103,9 +103,7 @@ class CampaignService:
         """Return the nights that ``night_specs`` lists as days or ranges; without any, all nights of the campaign."""
         record = await self.find(name)
         campaign_selection = get_campaign_selection(record)
-        stored_nights = frozenset(
-            day for day, _ in await self._reader.query_results(lambda: self._results.nights(self._camera.name))
-        )
+        stored_nights = frozenset(await self._reader.query_results(lambda: self._results.list_days(self._camera.name)))
         if night_specs:
             return _parse_nights(night_specs, stored_nights)
         return list(select_nights(campaign_selection, stored_nights)) if campaign_selection is not None else []
