@@ -57,7 +57,10 @@ def api_routes(archive: NightArchive) -> APIRouter:
 
     @router.get("/api/now", tags=["exposures"], summary="The newest exposure")
     async def now() -> NowView:
-        """Return the current state of the newest exposure, and the event id from which to follow `/api/events`."""
+        """Return the current state of the newest exposure, and the event id from which to follow `/api/events`.
+
+        Its verdict is the computed one. `/api/log/{day_obs}` has the grades that observers have set.
+        """
         return await archive.now_without_expired()
 
     @router.get("/api/nights", tags=["exposures"], summary="All nights, newest first")
