@@ -64,6 +64,13 @@ def test_a_single_worker_fails_a_job_for_good_and_never_rests(board):
     assert board.fail(board.claim(worker("a", fault="it has no payload")), BROKEN) == "dead"
 
 
+@pytest.mark.parametrize(("duration_s", "is_named"), [(0.5, False), (30.0, True)])
+def test_a_suspect_is_named_if_its_trial_takes_much_longer_than_the_job(board, duration_s, is_named):
+    make_suspect(board, worker("odd"), worker("sound"))
+    board.end_trial("odd", duration_s=duration_s)
+    assert ("a job takes it 30.0 s" in list_odd(board).get("odd", "")) == is_named
+
+
 def test_a_suspect_is_named_after_a_failed_trial_and_rests_ever_longer_until_it_passes_one(board):
     odd, sound = worker("odd"), worker("sound")
     trial = make_suspect(board, odd, sound)

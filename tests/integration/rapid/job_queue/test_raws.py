@@ -56,6 +56,18 @@ def test_a_job_whose_raw_is_missing_until_it_expires_fails_visibly(make_board) -
     assert board.next_gather("g0", timeout_s=0).detectors[waiting.detector].state is DetectorState.FAILED
 
 
+def test_a_deferred_job_that_fails_is_retried_and_then_changes_the_summary(board: JobQueue) -> None:
+    board.post(make_spec(1, [0]))
+    board.settle(make_key(1), DetectorState.SUPERSEDED, {0: "deferred"})
+    board.complete_gather(board.next_gather("g0", timeout_s=0))
+
+    assert board.release(board.claim(worker()), count_attempt=True) == "queued"
+    assert board.fail(board.claim(worker()), {"code": "broken", "retry": "never"}) == "dead"
+
+    board.advance_clock(60_000)
+    assert board.next_gather("g0", timeout_s=0).detectors[0].state is DetectorState.FAILED
+
+
 def test_a_batch_of_an_earlier_revision_is_removed_with_all_its_jobs(board: JobQueue) -> None:
     key = make_key(1)
     board.post(make_spec(1, [0, 1, 2, 3, 4], arrived=[0, 1, 2, 3]).model_copy(update={"version": 2}))
