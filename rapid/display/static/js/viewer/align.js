@@ -37,6 +37,7 @@ export function shiftByStars(own, other) {
   const others = starsOf(other);
   const cells = new Map();
   const shifts = starsOf(own).flatMap(([x, y]) => others.map(([u, v]) => [x - u, y - v])).filter((shift) => Math.hypot(...shift) < reach);
+  if (!shifts.length) return null;
   for (const shift of shifts) {
     for (const [dx, dy] of [[0, 0], [0, 1], [1, 0], [1, 1]]) { // overlapping cells, so that no edge splits the votes
       const key = `${Math.floor(shift[0] / MATCH_PX) + dx} ${Math.floor(shift[1] / MATCH_PX) + dy}`;

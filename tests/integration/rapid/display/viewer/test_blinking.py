@@ -14,7 +14,7 @@ from tests.integration.rapid.display.viewer.page_reading import (
     save_screenshot,
     wait_until_drawn,
 )
-from tests.integration.rapid.display.viewer.simulated_night import BEFORE, FIELD
+from tests.integration.rapid.display.viewer.simulated_night import BEFORE, FIELD, NO_ANGLE
 from tests.support.browser import HeldRequest
 
 pytestmark = [pytest.mark.browser, pytest.mark.timeout(900)]
@@ -64,18 +64,38 @@ def test_blinking_matches_the_sky_level_of_a_darker_frame(open_viewer):
     assert np.median(other) == pytest.approx(np.median(own), abs=12)
 
 
+def correlate_middles(page) -> float:
+    """Return the correlation of the middles of two pictures that stand side by side."""
+    wait_until_drawn(page)
+    canvases = (page.locator(".pixels"), page.locator("#mosaic .beside"))
+    shots = [Image.open(io.BytesIO(canvas.screenshot())).convert("L") for canvas in canvases]
+    left, right = (
+        np.asarray(shot, float)[shot.height // 2 - 60 :, shot.width // 2 - 60 :][:120, :120] for shot in shots
+    )
+    return np.corrcoef(left.ravel(), right.ravel())[0, 1]
+
+
 def test_two_frames_stand_side_by_side_with_the_same_star_in_the_middle(open_viewer):
     page = open_viewer((510, 514))
     page.get_by_role("button", name="split", exact=True).click()
     beside = page.locator("#mosaic .beside")
     expect(beside).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned on the sky by stars"))
-    wait_until_drawn(page)
-    shots = [Image.open(io.BytesIO(canvas.screenshot())).convert("L") for canvas in (page.locator(".pixels"), beside)]
-    left, right = (
-        np.asarray(shot, float)[shot.height // 2 - 60 :, shot.width // 2 - 60 :][:120, :120] for shot in shots
-    )
-    assert 0.9 < np.corrcoef(left.ravel(), right.ravel())[0, 1] < 0.999
+    assert 0.9 < correlate_middles(page) < 0.999
     assert "split=1" in page.url
+
+
+def test_a_frame_without_stars_is_aligned_by_its_header(open_viewer):
+    def forget_stars(route):
+        details = route.fetch().json()
+        route.fulfill(json=details | {"stars": {}})
+
+    page = open_viewer((510, 514))
+    page.route(re.compile(rf"/api/exposures/{BEFORE}/detectors/\d+/picture"), forget_stars)
+    page.get_by_role("button", name="split", exact=True).click()
+    beside = page.locator("#mosaic .beside")
+    expect(beside).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
+    wait_until_drawn(page)
+    assert beside.get_attribute("aria-label").endswith("aligned on the sky by headers")
 
 
 def test_the_viewer_is_busy_until_the_second_frame_can_be_drawn(open_viewer):
@@ -97,22 +117,35 @@ def test_a_link_opens_two_frames_side_by_side(open_viewer, choice):
     expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"Second image: {name}"))
 
 
-@pytest.mark.parametrize("n_failures", [0, 1], ids=["at once", "after a failed request"])
-def test_a_frame_whose_north_is_only_assumed_is_aligned_by_its_stars(address, open_page, n_failures):
-    def forget_north(route):
-        picture = route.fetch().json()
-        for ccd in picture["detectors"]:
-            ccd["is_angle_known"] = False
-            ccd["sky"] |= {name: [-value for value in ccd["sky"][name]] for name in ("east", "north")}
-        route.fulfill(json=picture)
+def forget_north(route):
+    picture = route.fetch().json()
+    for ccd in picture["detectors"]:
+        ccd["is_angle_known"] = False
+        ccd["sky"] |= {name: [-value for value in ccd["sky"][name]] for name in ("east", "north")}
+    route.fulfill(json=picture)
 
-    page = wait_until_drawn(open_page(f"{address}/exposure/{FIELD}", may_complain=bool(n_failures)))
-    page.route(re.compile(f"/api/exposures/{BEFORE}/picture$"), forget_north)
+
+@pytest.mark.parametrize("n_failures", [0, 1], ids=["at once", "after a failed request"])
+def test_a_frame_whose_north_is_only_assumed_is_aligned_by_its_stars(open_viewer, n_failures):
+    page = open_viewer(more="&blink=next", may_complain=bool(n_failures))
+    page.route(re.compile(f"/api/exposures/{NO_ANGLE}/picture$"), forget_north)
     if n_failures:
-        stars = re.compile(rf"/api/exposures/{BEFORE}/detectors/\d+/picture")
+        stars = re.compile(rf"/api/exposures/{NO_ANGLE}/detectors/\d+/picture")
         page.route(stars, lambda route: route.fulfill(status=503), times=n_failures)
     page.get_by_role("button", name="split", exact=True).click()
-    expect(page.locator("#mosaic .beside")).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned by stars"))
+    beside = page.locator("#mosaic .beside")
+    expect(beside).to_have_attribute("aria-label", re.compile(f"{NO_ANGLE}, aligned by stars"))
+    assert correlate_middles(page) > 0.9
+
+
+def test_a_rotated_frame_whose_north_is_only_assumed_is_aligned_by_pixel(open_viewer):
+    page = open_viewer()
+    page.route(re.compile(f"/api/exposures/{BEFORE}/picture$"), forget_north)
+    page.get_by_role("button", name="split", exact=True).click()
+    beside = page.locator("#mosaic .beside")
+    expect(beside).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
+    wait_until_drawn(page)
+    assert beside.get_attribute("aria-label").endswith("aligned by pixel")
 
 
 def test_the_last_good_exposure_of_the_target_can_be_compared(address, open_page):
