@@ -64,15 +64,24 @@ def test_blinking_matches_the_sky_level_of_a_darker_frame(open_viewer):
     assert np.median(other) == pytest.approx(np.median(own), abs=12)
 
 
+def read_middle(page, selector: str) -> np.ndarray:
+    """Return the grey values of the middle of a picture."""
+    shot = Image.open(io.BytesIO(wait_until_drawn(page).locator(selector).screenshot())).convert("L")
+    return np.asarray(shot, float)[shot.height // 2 - 60 :, shot.width // 2 - 60 :][:120, :120].ravel()
+
+
 def correlate_middles(page) -> float:
     """Return the correlation of the middles of two pictures that stand side by side."""
+    return np.corrcoef(read_middle(page, ".pixels"), read_middle(page, "#mosaic .beside"))[0, 1]
+
+
+def split_and_read_label(page) -> str:
+    """Show the previous exposure beside the picture, and return its label once everything has loaded."""
+    page.get_by_role("button", name="split", exact=True).click()
+    beside = page.locator("#mosaic .beside")
+    expect(beside).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
     wait_until_drawn(page)
-    canvases = (page.locator(".pixels"), page.locator("#mosaic .beside"))
-    shots = [Image.open(io.BytesIO(canvas.screenshot())).convert("L") for canvas in canvases]
-    left, right = (
-        np.asarray(shot, float)[shot.height // 2 - 60 :, shot.width // 2 - 60 :][:120, :120] for shot in shots
-    )
-    return np.corrcoef(left.ravel(), right.ravel())[0, 1]
+    return beside.get_attribute("aria-label")
 
 
 def test_two_frames_stand_side_by_side_with_the_same_star_in_the_middle(open_viewer):
@@ -91,11 +100,10 @@ def test_a_frame_without_stars_is_aligned_by_its_header(open_viewer):
 
     page = open_viewer((510, 514))
     page.route(re.compile(rf"/api/exposures/{BEFORE}/detectors/\d+/picture"), forget_stars)
-    page.get_by_role("button", name="split", exact=True).click()
-    beside = page.locator("#mosaic .beside")
-    expect(beside).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
-    wait_until_drawn(page)
-    assert beside.get_attribute("aria-label").endswith("aligned on the sky by headers")
+    label = split_and_read_label(page)
+    save_screenshot(page, "split_without_stars")
+    assert np.ptp(read_middle(page, "#mosaic .beside")) > 20, "the second picture is blank"
+    assert label.endswith("aligned on the sky by headers")
 
 
 def test_the_viewer_is_busy_until_the_second_frame_can_be_drawn(open_viewer):
@@ -118,9 +126,11 @@ def test_a_link_opens_two_frames_side_by_side(open_viewer, choice):
 
 
 def forget_north(route):
+    """Give an exposure a wrong, assumed north, and displace it by 20 pixels, which only its stars can reveal."""
     picture = route.fetch().json()
     for ccd in picture["detectors"]:
         ccd["is_angle_known"] = False
+        ccd["x_mm"] += 20 * ccd["pixel_mm"]
         ccd["sky"] |= {name: [-value for value in ccd["sky"][name]] for name in ("east", "north")}
     route.fulfill(json=picture)
 
@@ -141,11 +151,7 @@ def test_a_frame_whose_north_is_only_assumed_is_aligned_by_its_stars(open_viewer
 def test_a_rotated_frame_whose_north_is_only_assumed_is_aligned_by_pixel(open_viewer):
     page = open_viewer()
     page.route(re.compile(f"/api/exposures/{BEFORE}/picture$"), forget_north)
-    page.get_by_role("button", name="split", exact=True).click()
-    beside = page.locator("#mosaic .beside")
-    expect(beside).to_have_attribute("aria-label", re.compile(f"{BEFORE}, aligned"))
-    wait_until_drawn(page)
-    assert beside.get_attribute("aria-label").endswith("aligned by pixel")
+    assert split_and_read_label(page).endswith("aligned by pixel")
 
 
 def test_the_last_good_exposure_of_the_target_can_be_compared(address, open_page):
